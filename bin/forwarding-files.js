@@ -6,7 +6,7 @@ const path = require('node:path');
 
 /** From the released path to the present one, both below dist/lib. A row stays while a process of the previous release names it. */
 const FORWARDED = {
-  // A task supervisor starts these two for as long as it runs. lib/agent/common/programs.ts names them by the released paths too.
+  // A task supervisor of 0.6.0 or earlier starts these two for as long as it runs. They go with SUPERVISOR_EXPIRY in gates.ts.
   'agent/holder/main.js': 'agent/tasks/supervisor/main.js',
   'agent/holder/exec/main.js': 'agent/tasks/supervisor/exec/main.js',
 };

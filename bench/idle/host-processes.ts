@@ -13,7 +13,7 @@ const NAMES: readonly (readonly [RegExp, string])[] = [
   [/^\S*node .*tepui lb /, 'tepui lb'],
   [/^\S*node .*resolver/, 'resolver'],
   [/^\S*node .*guard/, 'lease guard'],
-  [/^\S*node .*(holder\/(holder-)?main|supervisor)\.js/, 'supervisor'],
+  [/^\S*node .*(holder\/(holder-)?main|supervisor(\/main)?)\.js/, 'supervisor'],
 ];
 
 export interface HostProcess {

@@ -18,7 +18,9 @@ function workingDirectory(pid: number): string {
 
 /** A supervisor outlives its agent and so may not be its child. The agent's directory among its arguments identifies it. */
 function supervisorsOf(rows: readonly ProcessRow[], agentDirectory: string): ProcessRow[] {
-  return rows.filter(({ command }) => command.includes(`/holder/main.js ${agentDirectory} `));
+  return rows.filter(({ command }) =>
+    ['holder', 'supervisor'].some((name) => `${command} `.includes(`/${name}/main.js ${agentDirectory} `)),
+  );
 }
 
 /**

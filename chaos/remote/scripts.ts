@@ -11,7 +11,7 @@ export interface RemoteProcess {
 const COMMAND_LINES: Readonly<Record<RemoteProcess['noun'], string>> = {
   master: 'tepui.* master',
   agent: 'tepui.* agent',
-  'task supervisor': '/holder/main\\.js ',
+  'task supervisor': '/(holder|supervisor)/main\\.js ',
 };
 
 /**

@@ -26,7 +26,7 @@ if [ "$oldest" != $previous ] && [ -n "$(pids_of '(^|/)tepui.(master|agent).--')
   refuse "this host runs release $installed, and a running cluster upgrades one release at a time. Upgrade every host to $previous first, or stop the masters and agents of all hosts before you install this package."
 fi
 
-# The agent has the same rule, in lib/agent/compat/old-supervisors.ts.
+# The agent refuses such a supervisor too, but only after the files are replaced. Those of 0.1.0 lack the flag --no-opt.
 for pid in $(pids_of 'agent/holder/main\.js'); do
   if ! grep -qsa -e --no-opt "/proc/$pid/cmdline" && grep -qs "^PPid:.$pid\$" /proc/[0-9]*/status; then
     refuse "this host's task supervisor (pid $pid) still runs tasks, and is of release 0.1.0, which this release cannot use. Move the tasks away with \`tepui agents drain\`, or stop them with \`kill $pid\`, and then install this package again."

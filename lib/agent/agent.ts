@@ -251,6 +251,7 @@ export class Agent {
         fitness.supervisorChanged(fault);
         processes.supervisorFaultChanged(fault);
       },
+      onOldSupervisor: (pid) => this.options.monitor?.setOldSupervisor(pid),
       onFatal: (error) => this.fail(error),
     };
   }

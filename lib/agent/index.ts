@@ -12,7 +12,6 @@ export { HostMonitor } from './control/host/monitor.js';
 export { rememberedAddress } from './control/api/address.js';
 export { DirectoryLock, acquireLock, lockOwner } from './common/lock.js';
 export { agentDirectory } from './common/names.js';
-export { refuseOldSupervisor, supervisorLocks } from './compat/old-supervisors.js';
 export { removeTree } from './common/confined/index.js';
 export { removeCopySetsOf } from './data/copies/store/disk.js';
 export { installedInit } from './images/runtime/options.js';

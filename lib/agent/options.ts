@@ -135,7 +135,7 @@ export interface AgentOptions {
     readonly access?: AgentAccess;
   };
   readonly timing?: Partial<AgentTiming>;
-  /** The path of the task supervisor's program. Default: `SUPERVISOR_MAIN`. */
+  /** The path of the task supervisor's program. Only tests set it. */
   readonly supervisorMain?: string;
   /** Dependencies that tests replace. By default they are built from the data directory and the system. */
   readonly supervisor?: Supervisor;

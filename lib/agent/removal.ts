@@ -13,7 +13,6 @@ import { BRIDGE_DEVICE } from './network/containers/networks.js';
 import { LeaseFiles } from './tasks/supervisor/lease-files.js';
 import { lockOwner } from './common/lock.js';
 import { agentDirectory, directoriesIn } from './common/names.js';
-import { supervisorLocks } from './compat/old-supervisors.js';
 import { removeNetworkOf } from './network/remove.js';
 import { setBridgePortsOpen } from './network/firewall/forward-chain.js';
 import { toolOutput } from './network/firewall/tools.js';
@@ -26,13 +25,13 @@ const EXIT_LIMIT_MS = 60_000;
 
 /** Ends the agent's processes and tasks, and removes its network devices, rules, mounts and id. Volumes and sandboxes stay. */
 export async function removeAgentFromHost(dataDir: string): Promise<void> {
-  const { meta, agentLock } = agentDirectory(dataDir);
+  const { meta, agentLock, supervisorLock } = agentDirectory(dataDir);
   if (!fs.existsSync(meta)) return;
   const platform = thisPlatform();
   const stop = (lock: string, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> =>
     stopProcess(lockOwner(lock, platform)?.pid, signal);
   // A task supervisor ends its tasks before it exits.
-  for (const lock of [agentLock, ...supervisorLocks(dataDir)]) await stop(lock, 'SIGTERM');
+  for (const lock of [agentLock, supervisorLock]) await stop(lock, 'SIGTERM');
   await stop(new LeaseFiles(dataDir, platform.bootId).guardLock, 'SIGKILL');
   for (const kind of ['host', 'cluster'] as const) await stop(resolverFile(meta, kind, 'lock'), 'SIGKILL');
   // The agent may have died between the end of a task and the removal of its container. Errors are ignored, so that a

@@ -53,18 +53,18 @@ export interface AgentDirectory {
   readonly tasks: string;
 }
 
-export function agentDirectory(root: string, supervisor = 'supervisor'): AgentDirectory {
+export function agentDirectory(root: string): AgentDirectory {
   const meta = path.join(root, 'meta');
   return {
     root,
     meta,
     checkpoint: path.join(meta, 'agent.log'),
     agentLock: path.join(meta, 'agent.lock'),
-    supervisorLock: path.join(meta, `${supervisor}.lock`),
-    supervisorJournal: path.join(meta, `${supervisor}.log`),
-    supervisorSocket: path.join(meta, `${supervisor}.sock`),
-    supervisorOutput: path.join(meta, `${supervisor}.out`),
-    supervisorPipes: path.join(meta, `${supervisor}.pipes`),
+    supervisorLock: path.join(meta, 'supervisor.lock'),
+    supervisorJournal: path.join(meta, 'supervisor.log'),
+    supervisorSocket: path.join(meta, 'supervisor.sock'),
+    supervisorOutput: path.join(meta, 'supervisor.out'),
+    supervisorPipes: path.join(meta, 'supervisor.pipes'),
     httpAddress: path.join(meta, 'http-address'),
     catalogue: path.join(meta, 'catalogue'),
     networkPlan: path.join(meta, 'network.json'),

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import type { TepuiError } from '../../base/primitives/index.js';
 import { acquireLock, type DirectoryLock } from '../common/lock.js';
-import { refuseOldSupervisor, replaceOldSupervisor } from '../compat/old-supervisors.js';
+import { renameFormerJournal } from '../compat/supervisor-names.js';
 import { agentDirectory } from '../common/names.js';
 import { refuseCopiedDataDir } from '../common/origin.js';
 import { thisPlatform } from '../common/platform/index.js';
@@ -51,14 +51,13 @@ export function openParts(options: AgentOptions, onFatal: (error: TepuiError) =>
   const directory = agentDirectory(fs.realpathSync(makeDirectory(options.directory)));
   const platform = options.platform ?? thisPlatform();
   fs.mkdirSync(directory.meta, { recursive: true, mode: 0o700 });
-  refuseOldSupervisor(directory.root);
   refuseCopiedDataDir(
     directory,
     options.attributes.find(({ name }) => name === 'name')?.text?.value ?? options.hostname,
   );
   const lock = acquireLock(directory.agentLock, platform);
   try {
-    replaceOldSupervisor(directory);
+    renameFormerJournal(directory, platform);
     return { lock, ...makeParts({ options, directory, platform }, onFatal) };
   } catch (error) {
     lock.release();

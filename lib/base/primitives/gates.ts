@@ -6,6 +6,12 @@
 /** The oldest release whose masters, agents and clients work beside this one. */
 export const PREVIOUS_RELEASE = { version: '0.6.0', commandLevel: 17, agentProtocol: 6 } as const;
 
+/**
+ * A task supervisor outlives upgrades, so it expires on its own schedule. Those that `startedUpTo` or an earlier release started need
+ * the forwarding files and `agent/compat/viewless-supervisors.ts`, which the release `refusedFrom` may delete.
+ */
+export const SUPERVISOR_EXPIRY = { startedUpTo: '0.6.0', refusedFrom: '0.8.0' } as const;
+
 /** The command level that every master needs before a feature is used. */
 export const LEVEL_OF = {
   // Only the rules of apply use the levels up to the previous release's, since old log entries replay.

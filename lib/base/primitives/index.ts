@@ -19,7 +19,7 @@ export type { ErrorCode } from './error-codes.js';
 export { TepuiError, errorMessage, isErrorCode, newerFormat, orElse } from './errors.js';
 export { ARENA_PIECE_BYTES, Arena, ENTRY_ARENA, MESSAGE_ARENA } from './arena.js';
 export { FRONT_BYTES, copyWithFront, takeFront, withFront } from './front.js';
-export { LEVEL_OF, PREVIOUS_RELEASE, PROTOCOL_OF } from './gates.js';
+export { LEVEL_OF, PREVIOUS_RELEASE, PROTOCOL_OF, SUPERVISOR_EXPIRY } from './gates.js';
 export { hash64, type Hash64 } from './hash64.js';
 export {
   ORCHESTRATOR_ID,

@@ -95,8 +95,6 @@ export interface ApplyResult {
   readonly warnings: readonly SpecWarning[];
   /** Further warnings, about placement rules that have no effect in this cluster. They do not fail a `strict` apply. */
   readonly advice?: readonly SpecWarning[];
-  /** Always true: the masters have checked for warnings. */
-  readonly checkedWarnings: boolean;
 }
 
 /** The options of `Services.list`. */
@@ -204,12 +202,11 @@ export class Services {
         throw explainLaterKeys(error, specs);
       },
     );
-    const { index, changes, warnings, advice, checked_warnings: checkedWarnings } = reply;
+    const { index, changes, warnings, advice } = reply;
     return {
       index,
       warnings,
       ...(advice.length > 0 && { advice }),
-      checkedWarnings,
       changes: changes.map(({ before_json, after_json, ...rest }) => ({
         ...camel(rest),
         before: specOf(before_json),

@@ -79,7 +79,7 @@ export function fromWire(hello: Hello): PeerHello {
  */
 export function checkForm(hello: Hello): Rejection | null {
   const { version } = PREVIOUS_RELEASE;
-  // The previous release sends no command level in its hello.
+  // A hello has no command level.
   if (isNewerRelease(version, hello.release)) {
     const message =
       `${hello.member_id} runs release ${hello.release}, which cannot work beside a release after ${version}. ` +

@@ -26,7 +26,7 @@ export {
 export { lifetimeFlag, pastTimeFlag } from './durations.js';
 export { followDrain } from './commands/agents-drain.js';
 export { confirmIfLastOldMaster } from './last-old-master.js';
-export { upgradeCheckCommand } from './commands/upgrade-check.js';
+export { addUpgradeCheck } from './commands/upgrade-check.js';
 export { findSkippedReleases } from './upgrade-path.js';
 export { masterTrouble, upgradePlan, type UpgradePlan } from './upgrade-plan.js';
 export { askOnTerminal, describeVolume, volumesWithData } from './volumes/confirm.js';

@@ -1,7 +1,12 @@
 // A running cluster upgrades one release at a time. This finds the processes for which an upgrade would skip one.
-import { PREVIOUS_RELEASE, TepuiError, isNewerRelease } from '../../base/primitives/index.js';
+import {
+  PREVIOUS_RELEASE,
+  SUPERVISOR_EXPIRY,
+  TepuiError,
+  isNewerRelease,
+} from '../../base/primitives/index.js';
 import type { ClusterStatus, Operator } from '../../client/index.js';
-import { routesService } from '../../protocol/wire/index.js';
+import { diagnosticsService, routesService } from '../../protocol/wire/index.js';
 import { release as ownRelease } from './release.js';
 import type { UpgradeAgentState } from './upgrade-plan.js';
 
@@ -16,7 +21,7 @@ export interface ClusterProcess {
 
 interface LoadBalancers {
   readonly balancers: readonly ClusterProcess[];
-  /** Says which load balancers did not report, as those of 0.3.0 never do. */
+  /** Says which load balancers did not report. */
   readonly gaps: readonly string[];
 }
 
@@ -52,6 +57,24 @@ export async function findSkippedReleases(
     blockers: describeSkips(running, to, ownRelease()),
     warnings: [...describeSkips(away, to, ownRelease()), ...gaps],
   };
+}
+
+/** Names each agent whose task supervisor has expired in the release `to`, or will later. A caller who may not ask the doctor finds none. */
+export async function findOldSupervisors(
+  operator: Operator,
+  to: string | undefined,
+): Promise<SkippedReleases> {
+  const { findings } = await operator
+    .invoke(diagnosticsService.methods.doctor, {})
+    .catch((error: unknown) => {
+      if (error instanceof TepuiError) return { findings: [] };
+      throw error;
+    });
+  const texts = findings
+    .filter(({ code }) => code === 'old-supervisor')
+    .map(({ summary, remedy }) => `${summary}. ${remedy}`);
+  const isExpired = to !== undefined && !isNewerRelease(SUPERVISOR_EXPIRY.refusedFrom, minorRelease(to, 0));
+  return isExpired ? { blockers: texts, warnings: [] } : { blockers: [], warnings: texts };
 }
 
 /** Returns one sentence for each release that is too old to run beside `to`. `own` is the release of this program. */

@@ -32,9 +32,6 @@ export async function containerSupport(
   };
   return {
     cluster_network: networkSettings(stateMachine) !== null,
-    // The CLI of release 0.5.0 leaves out many of Compose's keys unless `knows_level_14` and `knows_level_15` are true.
-    knows_level_14: true,
-    knows_level_15: true,
     // The CLI of release 0.6.0 leaves out Compose's keys for restarts unless this field is true.
     knows_level_17: true,
     image_fault: await faultOfAll(IMAGE_PROBE),

@@ -1,4 +1,4 @@
-import { lockOwner, agentDirectory, supervisorLocks } from '../../agent/index.js';
+import { lockOwner, agentDirectory } from '../../agent/index.js';
 import { thisPlatform } from '../../agent/common/platform/index.js';
 import { TepuiError } from '../../base/primitives/index.js';
 import { readDirectory } from '../../consensus/storage/offline/index.js';
@@ -9,12 +9,10 @@ import { livingPid } from '../node/index.js';
  * the directory is to be deleted, since otherwise the next agent takes them over.
  */
 export async function checkVacant(directory: string, deleting: boolean): Promise<void> {
-  const { agentLock } = agentDirectory(directory);
+  const { agentLock, supervisorLock } = agentDirectory(directory);
   const owner = (lock: string) => lockOwner(lock, thisPlatform())?.pid;
-  const supervisor = supervisorLocks(directory)
-    .map(owner)
-    .find((pid) => pid !== undefined);
-  const pid = owner(agentLock) ?? (deleting ? supervisor : undefined) ?? (await masterIn(directory));
+  const pid =
+    owner(agentLock) ?? (deleting ? owner(supervisorLock) : undefined) ?? (await masterIn(directory));
   if (pid === null) return;
   const message = `${directory} is in use by process ${pid}: stop it, or choose another directory with --dir`;
   throw new TepuiError('FOLDER_IN_USE', message, { fields: { pid } });

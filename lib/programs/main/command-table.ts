@@ -10,7 +10,7 @@ export const HOST_COMMANDS: readonly CommandRow[] = [
 
   ['master', 'hosts', 'Run a master', async () => (await import('./commands.js')).addProcessCommands],
   ['agent', 'hosts', 'Run an agent', async () => (await import('./commands.js')).addProcessCommands],
-  ['upgrade-check', 'hosts', 'Check that a master or agent can restart now', async () => (await import('../setup/lifecycle/upgrade-check.js')).addUpgradeCheck],
+  ['upgrade-check', 'hosts', 'Check that a master or agent can restart now', async () => (await import('../../interfaces/cli/index.js')).addUpgradeCheck],
   ['upgrade-host', 'hosts', 'Upgrade this host as soon as that is safe', async () => (await import('../setup/lifecycle/commands.js')).addLifecycleCommands],
   ['reboot-host', 'hosts', 'Reboot this host as soon as that is safe', async () => (await import('../setup/lifecycle/commands.js')).addLifecycleCommands],
   ['leave', 'hosts', 'Take this host out of its cluster', async () => (await import('../setup/lifecycle/commands.js')).addLifecycleCommands],

@@ -5,12 +5,12 @@ import { Program } from '../../support/program.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { TEPUI } from '../../support/tepui-process.js';
 import { MixedCluster } from './cluster.js';
-import { buildRelease } from './release.js';
+import { PREVIOUS, buildRelease } from './release.js';
 
-describe('a lock that a client of 0.5.0 holds', () => {
-  it('stays exclusive through a rolling upgrade, after which only its holder can fence a write', async () => {
+describe(`a lock that a client of ${PREVIOUS} holds`, () => {
+  it('stays exclusive through a rolling upgrade, and only its holder can fence a write', async () => {
     const directory = tempDirectory();
-    const old = buildRelease('0.5.0');
+    const old = buildRelease(PREVIOUS);
     const cluster = await MixedCluster.in(directory.path, 3);
     const tree = new Tree({ addresses: cluster.addresses, callTimeoutMs: 60_000, sessionTimeoutMs: 60_000 });
     const programs: Program[] = [];
@@ -39,11 +39,11 @@ describe('a lock that a client of 0.5.0 holds', () => {
       const holder = lock(old, '--', 'sh', '-c', 'echo ready; read line');
       await holder.next('ready');
       for (const id of cluster.masters) {
-        assert.equal(await writeWhileWaiting(), 'committed');
+        assert.equal(await writeWhileWaiting(), 'FENCED');
         await cluster.assertMastersAgree();
         await cluster.restart(id, TEPUI);
       }
-      await holder.until(async () => (await writeWhileWaiting()) === 'FENCED', 'a refused fence');
+      assert.equal(await writeWhileWaiting(), 'FENCED');
       assert.equal(await lock(TEPUI, '--no-wait', '--', 'true').exited, 124);
       const next = tree.lock('/lock');
       holder.write('');

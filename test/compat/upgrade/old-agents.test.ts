@@ -7,7 +7,9 @@ import { eventually } from '../../support/eventually.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { tepui } from '../../support/tepui-process.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
-import { buildRelease } from './release.js';
+import { PREVIOUS, buildRelease } from './release.js';
+
+const OLD = '0.5.0';
 
 describe('a master and an agent that are two releases apart', function () {
   this.timeout(600_000);
@@ -15,9 +17,9 @@ describe('a master and an agent that are two releases apart', function () {
   let cluster: MixedCluster;
   let pid: number;
 
-  /** Starts a cluster of one release, with one instance of a service. */
-  async function start(release: '0.3.0' | '0.4.0'): Promise<void> {
-    const program = buildRelease(release);
+  /** Starts a cluster of the older release, with one instance of a service. */
+  async function start(): Promise<void> {
+    const program = buildRelease(OLD);
     await cluster.startAndWait(['m1', 'a1'], program);
     const [spec, pidFile] = ['web.json', 'web.pid'].map((name) => path.join(directory.path, name));
     const command = `echo $$ > ${pidFile}; exec sleep 600`;
@@ -45,31 +47,30 @@ describe('a master and an agent that are two releases apart', function () {
     directory.remove();
   });
 
-  it('refuse an agent of 0.4.0, which keeps its id and its task until it is upgraded', async () => {
-    const reason = /runs release 0\.4\.0.*upgrade it to 0\.5\.0 first/;
-    await start('0.4.0');
+  it('refuse an agent of 0.5.0, which keeps its id and its task until it is upgraded', async () => {
+    const reason = /runs release 0\.5\.0.*upgrade it to 0\.6\.0 first/;
+    await start();
     const { id } = (await cluster.agent('a1'))!;
     await cluster.restart('m1', TEPUI);
     const isShown = async (): Promise<boolean> => reason.test(JSON.stringify(await cluster.agent('a1')));
     await eventually(isShown, WAIT_MS, 'the agent is shown with the reason');
     // The second refusal is delayed, and the agent then warns.
-    await eventually(() => logged('a1', /cannot register.*upgrade it to 0\.5\.0/) > 0, WAIT_MS);
+    await eventually(() => logged('a1', /cannot register.*upgrade it to 0\.6\.0/) > 0, WAIT_MS);
     assert.equal(logged('m1', new RegExp(`"msg":"the agent ${reason.source}`)), 1);
     assert.ok(logged('a1', reason) <= 4);
     assert.equal((await cluster.agent('a1'))?.state, 'disconnected');
 
-    await cluster.restart('a1', buildRelease('0.5.0'));
+    await cluster.restart('a1', buildRelease(PREVIOUS));
     await eventually(async () => !(await isShown()), WAIT_MS, 'the reason is gone');
     const { instances } = await cluster.operator.services.get('web');
     assert.deepEqual([(await cluster.agent('a1'))?.id, instances.length, isRunning(pid)], [id, 1, true]);
   });
 
-  for (const release of ['0.3.0', '0.4.0'] as const)
-    it(`have the agent name 0.5.0 to a master of ${release}, and keep its task`, async () => {
-      await start(release);
-      await cluster.endKeepingTasks('a1');
-      cluster.start('agent', 'a1', { program: TEPUI });
-      await eventually(() => logged('a1', /upgrade the masters to 0\.5\.0/) > 0, WAIT_MS);
-      assert.ok(isRunning(pid));
-    });
+  it('have the agent name 0.6.0 to a master of 0.5.0, and keep its task', async () => {
+    await start();
+    await cluster.endKeepingTasks('a1');
+    cluster.start('agent', 'a1', { program: TEPUI });
+    await eventually(() => logged('a1', /upgrade the masters to 0\.6\.0/) > 0, WAIT_MS);
+    assert.ok(isRunning(pid));
+  });
 });

@@ -148,8 +148,8 @@ describe(`a rolling upgrade from ${PREVIOUS} with services, jobs, a framework an
     await upgrade([...MASTERS, 'a1']);
   });
 
-  it('does the same when the agent goes first, with tasks and a task supervisor that 0.4.0 started', async () => {
-    await startWith(buildRelease('0.4.0'));
+  it('does the same when the agent goes first, with tasks and a task supervisor that 0.5.0 started', async () => {
+    await startWith(buildRelease('0.5.0'));
     for (const id of [...MASTERS, 'a1']) await cluster.restart(id, old);
     await upgrade(['a1', ...MASTERS]);
   });

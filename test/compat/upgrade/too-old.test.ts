@@ -26,7 +26,7 @@ describe(`programs that are older than ${PREVIOUS}`, () => {
   let client: TepuiProcess | undefined;
 
   beforeEach(async () => {
-    old = buildRelease('0.4.0');
+    old = buildRelease('0.5.0');
     directory = tempDirectory();
     cluster = await MixedCluster.in(directory.path, 3, { timeoutMs: WAIT_MS });
   });
@@ -40,11 +40,11 @@ describe(`programs that are older than ${PREVIOUS}`, () => {
   const cli = (args: readonly string[], program = TEPUI): Promise<Ending> =>
     tepui([...args, ...clientFlags(cluster.addresses)], { program });
 
-  async function startBalancer(): Promise<TepuiProcess> {
+  async function startBalancer(program = old): Promise<TepuiProcess> {
     const flags = ['--listen', `127.0.0.1:${await freePort(3)}`, '--masters', cluster.addresses.join()];
     const files = ['--state-file', cluster.dataDir('routes'), '--haproxy', haproxyProgram('2.6')];
     return (client = new TepuiProcess(['lb', ...flags, ...files], {
-      program: old,
+      program,
       env: { TMPDIR: cluster.dir },
     }));
   }
@@ -55,7 +55,7 @@ describe(`programs that are older than ${PREVIOUS}`, () => {
     fs.mkdirSync(dir);
     fs.copyFileSync(cluster.configOf('agent', 'a1'), path.join(dir, 'agent.yaml'));
     const check = async (): Promise<number | null> => {
-      const { code, stdout, stderr } = await cli(['upgrade-check', '--dir', dir]);
+      const { code, stdout, stderr } = await cli(['upgrade-check']);
       assert.match(stdout + stderr, reason);
       return code;
     };
@@ -80,26 +80,15 @@ describe(`programs that are older than ${PREVIOUS}`, () => {
     await cluster.operator.services.apply([ROUTED]);
     await startBalancer();
     await assertUpgradeIsRefused(
-      /master m3, agent a1, the load balancer on \S+: release 0\.4\.0 is too old .* upgrade to 0\.5\.0 first/,
+      /master m3, agent a1, the load balancer on \S+: release 0\.5\.0 is too old .* upgrade to 0\.6\.0 first/,
     );
   });
 
-  it('are named by both commands if one is the task supervisor of their host', async () => {
-    await cluster.startAndWait(cluster.masters, buildRelease(PREVIOUS));
-    await cluster.startAndWait(['a1'], buildRelease('5dbb4db2'));
-    const started = cluster.dataDir('started');
-    const command = ['sh', '-c', `touch '${started}'; exec sleep 600`];
-    client = new TepuiProcess(['run', ...clientFlags(cluster.addresses), '--', ...command]);
-    await eventually(() => fs.existsSync(started), WAIT_MS, 'the task starts');
-    await cluster.restart('a1', buildRelease(PREVIOUS));
-    await assertUpgradeIsRefused(/task supervisor of .* still runs tasks.*tepui agents drain/);
-  });
-
-  it('are refused as a load balancer, with the release that it needs', async () => {
+  it('are refused as a load balancer that would ignore rules, with the release that it needs', async () => {
     await cluster.startAndWait(cluster.masters, TEPUI);
-    const balancer = await startBalancer();
+    const balancer = await startBalancer(buildRelease('0.4.0'));
     await eventually(() => balancer.hasEnded, WAIT_MS, 'the load balancer exits');
-    assert.match(balancer.stderr, /load balancer is older than release 0\.5\.0/);
+    assert.match(balancer.stderr, /load balancer is older than release 0\.6\.0/);
   });
 
   it('are refused as a master, while the upgraded majority tells whom it waits for', async () => {
@@ -110,7 +99,7 @@ describe(`programs that are older than ${PREVIOUS}`, () => {
     }
     await shows(
       () => logTail(cluster.dataDir('m1')),
-      /m3 runs release 0\.4\.0.* Upgrade it to 0\.5\.0 first/,
+      /m3 runs release 0\.5\.0.* Upgrade it to 0\.6\.0 first/,
     );
     await shows(async () => JSON.stringify(await cli(['status'])), /writes wait until m3/i);
     await cluster.restart('m3', TEPUI);

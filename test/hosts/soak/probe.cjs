@@ -12,7 +12,7 @@ const { getHeapSpaceStatistics, writeHeapSnapshot } = require('node:v8');
 const { isMainThread, threadId, workerData } = require('node:worker_threads');
 
 const { SOAK_PROBES } = process.env;
-const isSupervisor = (word) => word.endsWith('/holder/main.js');
+const isSupervisor = (word) => /\/(holder|supervisor)\/main\.js$/.test(word);
 
 function roleOfThread() {
   if (!isMainThread) return workerData?.frameworkId === undefined ? 'parser' : 'orchestrator';

@@ -7,7 +7,7 @@ import {
   withStatusDetails,
 } from '../../../protocol/wire/index.js';
 import type * as wire from '../../../protocol/wire/index.js';
-import { OUTDATED_MASTER, type AgentMessage, type MasterMessage } from '../../common/link.js';
+import type { AgentMessage, MasterMessage } from '../../common/link.js';
 import { runOf, type Exit, type AgentRegistration, type StatusUpdate } from '../../common/types.js';
 import { agentInfo } from './agent-info.js';
 import { clampGrace, launchOf } from '../../tasks/launch-of.js';
@@ -147,10 +147,6 @@ function wireExit(exit: Exit): wire.WireTaskExit {
 export function masterMessage(message: wire.WireMasterMessage): MasterMessage {
   switch (message.kind) {
     case 'registered':
-      // A master without `servesHistory` is too old: it would close the stream at the agent's first questions.
-      return message.servesHistory === true
-        ? message
-        : { kind: 'refused', code: 'UNSUPPORTED', message: OUTDATED_MASTER };
     case 'deleteVolume':
     case 'describeVolume':
     case 'answer':

@@ -49,6 +49,7 @@ export class HostMonitor {
   private firewall: Pick<api.HostReport, 'firewall'> = {};
   private history: Pick<api.HostReport, 'history_problem'> = {};
   private sharedView: Pick<api.HostReport, 'shared_view'> = {};
+  private oldSupervisor: Pick<api.HostReport, 'old_supervisor_pid'> = {};
   private hostRules: Pick<api.HostReport, 'host_rules'> = {};
 
   constructor(options: HostMonitorOptions) {
@@ -101,6 +102,11 @@ export class HostMonitor {
     this.encode();
   }
 
+  setOldSupervisor(pid: number | null): void {
+    this.oldSupervisor = pid === null ? {} : { old_supervisor_pid: pid };
+    this.encode();
+  }
+
   setShortages(shortages: api.Shortages | undefined): void {
     this.shortages = shortages === undefined ? {} : { shortages };
     this.encode();
@@ -143,6 +149,7 @@ export class HostMonitor {
       ...this.history,
       ...this.shortages,
       ...this.sharedView,
+      ...this.oldSupervisor,
       ...this.images,
       ...this.copies,
       ...(this.options.limitsUnset === true && { limits_unset: true }),

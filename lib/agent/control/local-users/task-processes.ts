@@ -22,7 +22,8 @@ interface HostProcess extends ProcessStat {
  * Matches a task supervisor's command line in every release, and captures the data directory. A user cannot fake it by
  * running a setuid program such as sudo with these arguments, because that program would reject the first one.
  */
-const SUPERVISOR = /^[^\0]*\0--max-old-space-size=\d+\0(?:--[^\0]+\0)*[^\0]*\/holder\/main\.js\0([^\0]+)\0/;
+const SUPERVISOR =
+  /^[^\0]*\0--max-old-space-size=\d+\0(?:--[^\0]+\0)*[^\0]*\/(?:holder|supervisor)\/main\.js\0([^\0]+)\0/;
 
 /**
  * Returns the sockets that are held by a task's process. Such a process descends from the agent or its task supervisor,

@@ -303,8 +303,9 @@ export class AgentSession {
       timer: this.armHeartbeat(message.heartbeatMs),
     };
     logger.info({ address: this.address, agentId: message.agentId }, 'registered');
-    events.onRegistered(message, (outgoing) => link.send(outgoing), link.callFiles);
+    // Ask first, since an old master may close the stream at the agent's first questions.
     if (!this.hasAskedRelease) void this.warnIfOutdated(link);
+    events.onRegistered(message, (outgoing) => link.send(outgoing), link.callFiles);
   }
 
   /** Logs an error if the master is too old. The agent stays connected, since the masters would otherwise give up its tasks. */

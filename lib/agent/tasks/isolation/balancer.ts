@@ -1,5 +1,4 @@
 import { haproxyUser, raiseCpuPriority, raiseSession } from '../../../base/tools/index.js';
-import type { SpawnOrder } from '../supervisor/port.js';
 import { processesIn, readControl } from '../../common/platform/cgroup-files.js';
 import { identityOf, thisPlatform } from '../../common/platform/index.js';
 import { lowerOomScore } from '../../common/platform/oom-score.js';
@@ -15,11 +14,6 @@ export class BalancerIsolator implements Isolator {
 
   constructor(cgroupOf: BalancerIsolator['cgroupOf']) {
     this.cgroupOf = cgroupOf;
-  }
-
-  /** Sets LB_HAS_STOP_FLAGS, so that the `lb` package of 0.5.0 need not look for the flags with `tepui lb --help`. */
-  prepare({ isBalancer }: Container, order: SpawnOrder): SpawnOrder {
-    return isBalancer ? { ...order, env: { ...order.env, LB_HAS_STOP_FLAGS: '1' } } : order;
   }
 
   update(container: Container): void {

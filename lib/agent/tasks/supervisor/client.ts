@@ -9,7 +9,7 @@ import {
 import { lockOwner } from '../../common/lock.js';
 import type { AgentDirectory } from '../../common/names.js';
 import type { Platform } from '../../common/platform/index.js';
-import type { TaskRef } from '../../common/types.js';
+import { taskKey, type TaskRef } from '../../common/types.js';
 import { enteringOwnView } from '../../compat/viewless-supervisors.js';
 import { EXIT_IN_USE } from './exit-codes.js';
 import type { LaunchSupervisor } from './launcher.js';
@@ -17,6 +17,7 @@ import type { Supervisor, SupervisorEvents, Limitation, SpawnOrder } from './por
 import {
   MessageReader,
   PROTOCOL_VERSION,
+  expiredSupervisorError,
   sendMessage,
   type FromSupervisor,
   type ToSupervisor,
@@ -42,7 +43,7 @@ type State =
       launch: symbol | undefined;
       timer?: TimerHandle;
     }
-  /** Connected, but the supervisor has not yet listed its tasks. */
+  /** Connected, but the supervisor takes no orders: it has not yet listed its tasks, or is being replaced. */
   | { readonly kind: 'greeting'; readonly socket: net.Socket; readonly timer: TimerHandle }
   | { readonly kind: 'connected'; readonly socket: net.Socket }
   | { readonly kind: 'closed' };
@@ -57,6 +58,7 @@ const SLOW_RETRY_MS = 3000;
 
 /**
  * Finds the data directory's task supervisor by its socket, or starts one. Looks again whenever the connection ends.
+ * Replaces a supervisor of an earlier release as soon as that has no tasks.
  */
 export class SupervisorClient implements Supervisor {
   private readonly options: SupervisorClientOptions;
@@ -64,7 +66,9 @@ export class SupervisorClient implements Supervisor {
   private state: State = { kind: 'idle' };
   private whenGone: (() => void)[] = [];
   private wasConnected = false;
-  private entersViews = false;
+  /** The keys of the tasks that a supervisor of an earlier release knows. Null for a present supervisor. */
+  private oldTasks: Set<string> | null = null;
+  private hasReplacedOld = false;
   private fault: string | null = null;
   private silence: TimerHandle | null = null;
 
@@ -78,7 +82,8 @@ export class SupervisorClient implements Supervisor {
   }
 
   run(order: SpawnOrder): void {
-    this.send({ op: 'run', order: this.entersViews ? order : enteringOwnView(order) });
+    this.oldTasks?.add(taskKey(order));
+    this.send({ op: 'run', order: this.oldTasks === null ? order : enteringOwnView(order) });
     if (this.state.kind === 'connected')
       this.silence ??= this.options.timers.after(SILENCE_MS, () => this.setFault(this.hangs(SILENCE_MS)));
   }
@@ -89,6 +94,9 @@ export class SupervisorClient implements Supervisor {
 
   forget(ref: TaskRef): void {
     this.send({ op: 'forget', ref });
+    // Decide in a later turn, since a restart in place forgets its task and runs it again in this one.
+    if (this.oldTasks?.delete(taskKey(ref)) === true)
+      this.options.timers.after(0, () => this.replaceIfIdle());
   }
 
   shutDown(deadlineMs: number): Promise<void> {
@@ -190,11 +198,7 @@ export class SupervisorClient implements Supervisor {
   }
 
   private greet(socket: net.Socket): void {
-    // Limit the wait for the greeting, since the kernel also accepts connections for a stopped process.
-    const timer = this.options.timers.after(LAUNCH_TIMEOUT_MS, () =>
-      this.fail(this.hangs(LAUNCH_TIMEOUT_MS)),
-    );
-    this.state = { kind: 'greeting', socket, timer };
+    this.awaitSupervisor(socket);
     const reader = new MessageReader<FromSupervisor>();
     socket.on('data', (chunk) => {
       try {
@@ -206,6 +210,28 @@ export class SupervisorClient implements Supervisor {
     let reason = 'connection closed';
     socket.on('error', (error) => (reason = error.message));
     socket.on('close', () => this.lost(socket, reason));
+  }
+
+  /** Limits the wait, since the kernel also accepts connections and data for a stopped process. */
+  private awaitSupervisor(socket: net.Socket): void {
+    const timer = this.options.timers.after(LAUNCH_TIMEOUT_MS, () =>
+      this.fail(this.hangs(LAUNCH_TIMEOUT_MS)),
+    );
+    this.state = { kind: 'greeting', socket, timer };
+  }
+
+  /**
+   * Ends an old supervisor without tasks, and returns whether it did. The lost connection then starts a present one. That happens
+   * only once, because the next supervisor is old too if the installed files were rolled back.
+   */
+  private replaceIfIdle(): boolean {
+    const { state } = this;
+    if (state.kind !== 'connected' || this.oldTasks?.size !== 0 || this.hasReplacedOld) return false;
+    this.hasReplacedOld = true;
+    this.options.logger.info({}, 'replacing the idle task supervisor of an earlier release');
+    sendMessage(state.socket, { op: 'shut-down' });
+    this.awaitSupervisor(state.socket);
+    return true;
   }
 
   private hangs(forMs: number): string {
@@ -235,10 +261,14 @@ export class SupervisorClient implements Supervisor {
     this.setFault(null);
     switch (message.op) {
       case 'hello':
-        if (message.version > PROTOCOL_VERSION) return this.newerSupervisor(message.version);
+        if (message.version > PROTOCOL_VERSION) return this.refuse(newerSupervisorError(message.version));
         if (state.kind === 'greeting') state.timer.cancel();
         this.state = { kind: 'connected', socket };
-        this.entersViews = message.views === true;
+        this.oldTasks = message.views === true ? null : new Set(message.tasks.map(taskKey));
+        if (this.replaceIfIdle()) return;
+        if (message.views !== true && message.stop !== true)
+          return this.refuse(expiredSupervisorError(message.pid));
+        events.onOldSupervisor?.(this.oldTasks === null ? null : message.pid);
         events.onTasks(message.tasks);
         break;
       case 'started':
@@ -257,13 +287,13 @@ export class SupervisorClient implements Supervisor {
     this.silence = null;
   }
 
-  private newerSupervisor(version: number): void {
+  private refuse(error: TepuiError): void {
     this.close();
-    this.events?.onFatal(
-      new TepuiError(
-        'NEWER_FORMAT',
-        `the task supervisor uses protocol version ${version}; this agent supports up to ${PROTOCOL_VERSION}`,
-      ),
-    );
+    this.events?.onFatal(error);
   }
+}
+
+function newerSupervisorError(version: number): TepuiError {
+  const message = `the task supervisor uses protocol version ${version}; this agent supports up to ${PROTOCOL_VERSION}`;
+  return new TepuiError('NEWER_FORMAT', message);
 }

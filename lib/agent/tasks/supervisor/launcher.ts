@@ -1,9 +1,8 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import path from 'node:path';
 import { LIFELINE_VARIABLE } from '../../common/lifeline.js';
 import type { AgentDirectory } from '../../common/names.js';
-import { SUPERVISOR_MAIN } from '../../common/programs.js';
+import { FORMER_SUPERVISOR_MAIN } from '../../compat/supervisor-names.js';
 
 export interface LauncherOptions {
   readonly directory: AgentDirectory;
@@ -25,21 +24,17 @@ const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8
 
 /** Returns a function that starts the supervisor in its own session, so that it outlives the agent and its terminal. */
 export function supervisorLauncher(options: LauncherOptions): LaunchSupervisor {
-  const main = options.mainFile ?? SUPERVISOR_MAIN;
+  const main = options.mainFile ?? FORMER_SUPERVISOR_MAIN;
   const { directory, lifelineFd } = options;
   return (onExit) => {
     const output = fs.openSync(directory.supervisorOutput, 'a', 0o600);
     try {
-      const child = spawn(
-        process.execPath,
-        [...NODE_FLAGS, main, directory.root, path.basename(directory.supervisorSocket, '.sock')],
-        {
-          cwd: directory.root,
-          detached: true,
-          env: supervisorEnvironment(lifelineFd),
-          stdio: ['ignore', output, output, lifelineFd ?? 'ignore'],
-        },
-      );
+      const child = spawn(process.execPath, [...NODE_FLAGS, main, directory.root], {
+        cwd: directory.root,
+        detached: true,
+        env: supervisorEnvironment(lifelineFd),
+        stdio: ['ignore', output, output, lifelineFd ?? 'ignore'],
+      });
       child.once('exit', onExit);
       child.once('error', () => onExit(null, null));
       child.unref();

@@ -88,7 +88,7 @@ export function closeOutput({ pipes }: Piping): void {
 }
 
 /** Copies what arrives in a pipe to the file, until the pipe's last writer closes it. */
-export function copyPipe(pipe: string, file: RotatingFile): void {
+function copyPipe(pipe: string, file: RotatingFile): void {
   let fd: number;
   try {
     fd = fs.openSync(pipe, O_RDONLY | O_NONBLOCK);

@@ -166,6 +166,8 @@ export interface SupervisorEvents {
    * again. Without this callback, such a fault is fatal.
    */
   onFault?(fault: string | null): void;
+  /** Reports the pid of a supervisor that an earlier release started, or null for a present one. */
+  onOldSupervisor?(pid: number | null): void;
   /** Called if no supervisor can be reached or started, so the agent must exit. */
   onFatal(error: Error): void;
 }

@@ -20,16 +20,19 @@ export type FromSupervisor =
       readonly op: 'hello';
       readonly version: number;
       readonly pid: number;
-      /** Agents of 0.5.0, which a rollback brings back, take a supervisor without these three fields for one of 0.1.0. */
-      readonly noNewPrivs: true;
-      readonly appendsOutput: true;
-      readonly stop: true;
-      /** Absent up to 0.6.0, whose supervisors ignore an order's `view`. */
+      /** Absent up to 0.6.0, whose supervisors ignore an order's `view`, and start programs through forwarding files. */
       readonly views?: true;
+      /** Sent by 0.2.0 to 0.6.0. A supervisor with neither field would ignore parts of an order, such as `noNewPrivs`. */
+      readonly stop?: true;
       readonly tasks: readonly HeldTask[];
     }
   | { readonly op: 'started'; readonly ref: TaskRef; readonly pid: number }
   | { readonly op: 'ended'; readonly ref: TaskRef; readonly outcome: ProcessOutcome };
+
+export function expiredSupervisorError(pid: number): TepuiError {
+  const message = `the task supervisor (pid ${pid}) is of release 0.1.0, which this release cannot use: stop it and its tasks with \`kill ${pid}\`, and start the agent again`;
+  return new TepuiError('HOST_NOT_READY', message, { fields: { pid } });
+}
 
 /** The largest frame. One `hello` of 20,000 tasks takes about 4 MiB. */
 const FRAME_LIMIT_BYTES = 32 << 20;

@@ -85,9 +85,6 @@ export class SupervisorServer {
       op: 'hello',
       version: PROTOCOL_VERSION,
       pid: process.pid,
-      noNewPrivs: true,
-      appendsOutput: true,
-      stop: true,
       views: true,
       tasks,
     });

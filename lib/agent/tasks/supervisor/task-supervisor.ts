@@ -12,7 +12,6 @@ import { RUN_VARIABLE, runVariable } from '../../common/environment.js';
 import { oomMessage } from '../../common/platform/cgroup-files.js';
 import type { Platform } from '../../common/platform/index.js';
 import { refOf, taskKey, type Exit, type TaskRef } from '../../common/types.js';
-import { rescueOutput } from '../../compat/unnamed-pipes.js';
 import { Adopted } from './adopted.js';
 import { writeExitFile } from './exit-file.js';
 import { Groups } from './groups.js';
@@ -167,7 +166,6 @@ export class TaskSupervisor {
     );
     try {
       if (piping !== undefined) resumeOutput(sandbox, piping);
-      else if (orderedMs === undefined) rescueOutput(sandbox, leader.pid);
     } catch (error) {
       logger.error({ error: String(error), ...record.ref }, 'cannot copy the output of an adopted task');
     }

@@ -43,16 +43,6 @@ import { StatusUpdates } from './status-updates.js';
  * again, the remaining streams stay open.
  */
 const CLOSES_PER_TICK = 100;
-/** Agents of 0.5.0 ask only the kinds of question that their master announces. */
-const SERVES_ALL = {
-  servesNames: true,
-  servesNetwork: true,
-  servesRegistries: true,
-  servesImages: true,
-  servesCopies: true,
-  servesShutdown: true,
-  servesHistory: true,
-} as const;
 
 /**
  * Serves the agent streams of this master from its applied state. It sends launches and kills when their log entries
@@ -318,7 +308,7 @@ export class AgentService {
       timeoutMs: this.limits.agentTimeoutMs,
       unknownTasks: unknown,
       authMode: this.answers.authMode,
-      ...SERVES_ALL,
+      servesHistory: true,
       ip: stream.sink.ip ?? '',
     });
     for (const update of committed)

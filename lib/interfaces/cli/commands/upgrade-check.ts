@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { TepuiError, formatMasterRelease } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import { paint } from '../colours.js';
@@ -10,11 +10,10 @@ import {
   type CommandRunner,
 } from '../context.js';
 import { EXIT, exitCodeOf } from '../exit.js';
-import type { CliIo } from '../io.js';
 import { lifetimeFlag } from '../durations.js';
 import { printable, table } from '../table.js';
 import { unreachableError } from '../trouble.js';
-import { findSkippedReleases } from '../upgrade-path.js';
+import { findOldSupervisors, findSkippedReleases } from '../upgrade-path.js';
 import { upgradePlan, type Expectations, type UpgradePlan } from '../upgrade-plan.js';
 import { asAction } from '../verb.js';
 import { usingOperator } from './with-operator.js';
@@ -25,10 +24,7 @@ interface Flags extends ClientFlags, Expectations {
   readonly wait?: number;
 }
 
-/** Returns what keeps the host on which the command runs from an upgrade. */
-type HostCheck = (flags: Flags, io: CliIo) => readonly string[];
-
-export function upgradeCheckCommand(program: Command, run: CommandRunner, checkHost: HostCheck): Command {
+export function addUpgradeCheck(program: Command, run: CommandRunner): void {
   const command = program
     .command('upgrade-check')
     .description('Check that one master or agent can be restarted now; exits 1 if not')
@@ -41,9 +37,10 @@ export function upgradeCheckCommand(program: Command, run: CommandRunner, checkH
     .option('--agent <name>', 'require this agent to be registered')
     .option('--wait <duration>', 'keep checking for this long, such as 5m, until the check passes', (text) =>
       lifetimeFlag('--wait', text),
-    );
-  const action = usingOperator<Flags, []>((context, operator) => upgradeCheck(context, operator, checkHost));
-  return addClientFlags(command).action(asAction(run, action));
+    )
+    // Accepted for the scripts of 0.6.0, and without effect.
+    .addOption(new Option('--dir <dir>').hideHelp());
+  addClientFlags(command).action(asAction(run, usingOperator<Flags, []>(upgradeCheck)));
 }
 
 function version(text: string): string {
@@ -54,11 +51,7 @@ function version(text: string): string {
   );
 }
 
-async function upgradeCheck(
-  context: Context<Flags>,
-  operator: Operator,
-  checkHost: HostCheck,
-): Promise<number> {
+async function upgradeCheck(context: Context<Flags>, operator: Operator): Promise<number> {
   const { clock, timers } = context.io.ports({ addresses: [] }).world;
   const deadlineMs = clock.monotonicMs() + (context.flags.wait ?? 0);
   for (;;) {
@@ -66,16 +59,14 @@ async function upgradeCheck(
     const agents = status.leader === null ? null : await agentsOf(operator);
     const health = upgradePlan(status, agents, context.flags);
     const skipped = await findSkippedReleases(operator, status, agents ?? [], context.flags.to);
-    // Waiting does not remove these.
-    const tooOld = [...skipped.blockers, ...checkHost(context.flags, context.io)];
-    const plan = {
-      ...health,
-      ready: health.ready && tooOld.length === 0,
-      blockers: [...tooOld, ...health.blockers],
-      warnings: [...skipped.warnings, ...health.warnings],
-    };
-    if (plan.ready || tooOld.length > 0 || clock.monotonicMs() >= deadlineMs) {
+    // Waiting does not remove a skipped release.
+    if (health.ready || skipped.blockers.length > 0 || clock.monotonicMs() >= deadlineMs) {
       if (status.members.length === 0) throw unreachableError(status);
+      const supervisors = agents === null ? [] : [await findOldSupervisors(operator, context.flags.to)];
+      const findings = [skipped, ...supervisors, health];
+      const blockers = findings.flatMap((one) => one.blockers);
+      const warnings = findings.flatMap((one) => one.warnings);
+      const plan = { ...health, ready: health.ready && blockers.length === 0, blockers, warnings };
       context.print(plan, () => planText(plan));
       return plan.ready ? EXIT.done : EXIT.endedBadly;
     }

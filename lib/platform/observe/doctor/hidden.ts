@@ -218,6 +218,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'shared-user': never,
   'host-network': never,
   'shared-view': hostReport,
+  'old-supervisor': hostReport,
   'spec-warning': never,
   'claim-conflict': never,
 };

@@ -1,5 +1,11 @@
 // Findings about the host of a master or an agent: its disk, certificates, pending reboot and clock.
-import { GIGABYTE, formatDuration, formatSize, shellWord } from '../../../base/primitives/index.js';
+import {
+  GIGABYTE,
+  SUPERVISOR_EXPIRY,
+  formatDuration,
+  formatSize,
+  shellWord,
+} from '../../../base/primitives/index.js';
 import { replacementDueMs, lifetimeMsOf, type HostMetrics } from '../../../cluster/metrics/index.js';
 import type { Finding } from './finding.js';
 
@@ -110,6 +116,22 @@ export function unsetLimitsFindings(host: DoctorHost, areUnset: boolean | undefi
       remedy:
         "Check that its tasks stay within their `mem` and `disk`. Then add `isolation: {enforce: true, cpuQuota: false}` to the agent's configuration, and restart the agent and its tasks. `enforce: false` also ends this finding.",
       command: `tepui top --agent ${shellWord(host.id)}`,
+    },
+  ];
+}
+
+export function oldSupervisorFindings(host: DoctorHost, pid: number | undefined): Finding[] {
+  if (pid === undefined) return [];
+  const { startedUpTo, refusedFrom } = SUPERVISOR_EXPIRY;
+  return [
+    {
+      code: 'old-supervisor',
+      severity: 'warning',
+      ...about(host),
+      summary: `The task supervisor of agent ${host.name} is too old for release ${refusedFrom}`,
+      evidence: [`release ${startedUpTo} or an earlier one started it, and it has had tasks ever since`],
+      remedy: `Drain the agent, which replaces its supervisor once that has no tasks. Or run \`kill -9 ${pid}\` on its host: a new supervisor adopts the running tasks, but some of their output and exit codes may be lost.`,
+      command: `tepui agents drain ${shellWord(host.id)}`,
     },
   ];
 }

@@ -79,7 +79,7 @@ export interface EngineAgent {
   readonly mode: 'active' | 'deactivated' | 'draining';
   /** Set from the agent's announcement that its host shuts down until the agent is back. `mode` is `draining` meanwhile. */
   readonly shutdown?: { readonly sinceMs: number } | undefined;
-  /** The agent's protocol level, which says what features of a launch it understands. See `Register.protocol` in agent.proto. */
+  /** The agent's protocol level. See `Register.protocol` in agent.proto. */
   readonly protocol?: number;
   /** The host paths, devices and privileges that the agent allows containers. Absent if it last registered with 0.2.0. */
   readonly hostAccess?: HostAccess;

@@ -142,8 +142,8 @@ export function isActive({ instance, phase }: ServiceMember): boolean {
 }
 
 /**
- * Whether the instance waits on its draining agent for that agent's volumes to leave first. It tests `evictedMs` too, since a
- * leader of release 0.4.0 never clears `deferredMs`.
+ * Whether the instance waits on its draining agent for that agent's volumes to leave first. It tests `evictedMs` too, since
+ * records of release 0.4.0 keep `deferredMs`.
  */
 export function isDeferred({ deferredMs, evictedMs }: Instance): boolean {
   return deferredMs !== undefined && evictedMs === undefined;

@@ -100,8 +100,6 @@ export class ArchiveStore {
     const { size = 0, holders = [] } = findSoftware(replica.stateMachine, sha256) ?? {};
     const connected = connectedMasterIds(replica);
     return {
-      // The CLI of release 0.5.0 stores no software unless this field is true.
-      supported: true,
       platform: platformName(process),
       size,
       holders: connected.filter((id) => holders.includes(id)),

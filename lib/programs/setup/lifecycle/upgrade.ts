@@ -1,5 +1,4 @@
 // `tepui upgrade-host`. The installer replaces this program's files, so nothing here is imported on demand.
-import { refuseOldSupervisor } from '../../../agent/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import {
   EXIT,
@@ -44,7 +43,6 @@ export async function upgradeHost(file: string | undefined, flags: UpgradeFlags,
         'USAGE',
         `no unit of the package runs ${one.configFile}: give --run with a command that installs the release and restarts the ${one.role}`,
       );
-  for (const { role, config } of processes) if (role === 'agent') refuseOldSupervisor(config.dataDir);
   await exclusively(processes[0], () =>
     connect(processes, flags, io, async (whole, operator) => {
       const context = await withoutFormerMembers(whole, operator);

@@ -22,7 +22,7 @@ export function uploadUri(id: string): Uri {
   return { value: SCHEME + id, output_file: `${UPLOAD_DIRECTORY}.tar.gz`, extract: true };
 }
 
-/** It must be the command's first URI. An agent of release 0.5.0 does not know the scheme, and fails the task. */
+/** It must be the command's first URI. */
 export function storedUploadUri({ sha256, size }: Pick<api.FileReference, 'sha256' | 'size'>): Uri {
   return { value: `directory://${sha256}/${size}` };
 }

@@ -164,12 +164,7 @@ export interface AgentRegistered {
   readonly unknownTasks: readonly WireTaskRef[];
   /** The master's access control mode, or an empty string if its configuration has no `auth`. */
   readonly authMode: string;
-  readonly servesNames?: boolean;
-  readonly servesNetwork?: boolean;
-  readonly servesRegistries?: boolean;
-  readonly servesImages?: boolean;
-  readonly servesCopies?: boolean;
-  readonly servesShutdown?: boolean;
+  /** Always true, since an agent of 0.6.0 leaves a master that does not set it. */
   readonly servesHistory?: boolean;
   readonly ip?: string;
 }
@@ -344,12 +339,6 @@ const masterMessage: Codec<WireMasterMessage> = union<WireMasterMessage>('messag
       heartbeatMs: uint64,
       timeoutMs: uint64,
       authMode: text,
-      servesNames: bool,
-      servesNetwork: bool,
-      servesRegistries: bool,
-      servesImages: bool,
-      servesCopies: bool,
-      servesShutdown: bool,
       servesHistory: bool,
       ip: text,
       unknownTasks: repeated(struct<WireTaskRef>({ frameworkId: branded(), taskId: branded() })),

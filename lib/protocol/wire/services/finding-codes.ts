@@ -86,6 +86,7 @@ export const FINDING_CODES = [
   'host-network',
   'shared-user',
   'shared-view',
+  'old-supervisor',
   'spec-warning',
   'claim-conflict',
 ] as const;

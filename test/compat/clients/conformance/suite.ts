@@ -14,25 +14,24 @@ import { ConformanceRig, type ProgramCommand } from './rig.js';
 
 type Topics = Readonly<Record<string, (rig: ConformanceRig) => void>>;
 
-/** The topics that the clients of the previous release pass. */
+/** The topics that the clients of the previous release pass. The others have gained cases since. */
 export const PREVIOUS_TOPICS: Topics = {
   writes: writeCases,
   locks: lockCases,
   watches: watchCases,
-  items: (rig) => itemCases(rig, true),
+  items: itemCases,
+  'shared locks': sharedLockCases,
+  outages: outageCases,
+  addresses: addressCases,
+  load: loadCases,
 };
 
 const ALL_TOPICS: Topics = {
   ...PREVIOUS_TOPICS,
-  items: itemCases,
   scheduler: schedulerCases,
   files: fileCases,
   recipes: recipeCases,
-  'shared locks': sharedLockCases,
-  outages: outageCases,
-  addresses: addressCases,
   TLS: tlsCases,
-  load: loadCases,
 };
 
 /** Declares the tests of one client. `prepare` installs or builds its program, as in clients/conformance/README.md. */

@@ -16,7 +16,7 @@ import { releasedPages } from './pages.js';
 /** A sentence may name a command without the arguments that it needs. */
 const INCOMPLETE =
   /\.(?:missingArgument|optionMissingArgument|missingMandatoryOptionValue|help|helpDisplayed|version)$/;
-const INCLUDED_FILES = ['app.env', 'backup.sh', 'staging.env', 'conf/logging.xml', 'nginx.conf.liquid'];
+const INCLUDED_FILES = ['app/server.py', 'app.env', 'backup.sh', 'staging.env', 'conf/logging.xml', 'nginx.conf.liquid'];
 
 /** The arguments of each `tepui` in a line of shell. */
 function invocations(line: string): string[][] {
@@ -42,7 +42,7 @@ describe(`the manual of release ${PREVIOUS}`, () => {
 
   before(() => {
     directory = tempDirectory();
-    mkdirSync(path.join(directory.path, 'conf'));
+    for (const name of ['app', 'conf']) mkdirSync(path.join(directory.path, name));
     for (const name of INCLUDED_FILES) save(name, '');
   });
 
@@ -92,6 +92,7 @@ describe(`the manual of release ${PREVIOUS}`, () => {
       readPolicies(save('policy.yaml', text.startsWith('-') ? `name: team\nrules:\n${text}` : text));
       return 'policy';
     }
+    if (text.startsWith('upload:')) return check(`name: app\n${text}`);
     if (/^(?:name|env|constraints):/m.test(text)) {
       const file = saveWith(
         text,

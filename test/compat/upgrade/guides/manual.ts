@@ -54,12 +54,13 @@ export const PLANS: Readonly<Record<string, Plan>> = {
   'command-line': {
     cluster: { masters: 3, agents: 2, sample: true },
     steps: {
-      RANDOM: { replace: ['RANDOM', '1'] },
-      events: { replace: ['194', '1'], stays: true, prints: /TASK_FINISHED/ },
-      'kill .* long': {
-        until: 'tepui tasks | grep long-1.0 | grep -i running',
-        replace: [/36cce\w+/, idFrom('frameworks', 'sample')],
+      events: { replace: ['186', '1'], stays: true, prints: /TASK_FINISHED/ },
+      'kill nap': {
+        before: 'tepui run --name nap -- sleep 600 > nap.out 2>&1 &',
+        until: 'tepui tasks | grep nap-0 | grep -i running',
       },
+      'schedulers submit': { before: 'echo hello > words.txt' },
+      'schedulers download': { replace: [/$/, ' && grep -rx HELLO --include=upper.txt .'] },
       'zk ls': {
         before: "tepui zk create /app 'colour: blue'; tepui zk create /app/workers",
         prints: /workers/,
@@ -207,11 +208,11 @@ export const PLANS: Readonly<Record<string, Plan>> = {
       },
       '--backup': { replace: ['3fa81c07', `${idFrom('backups list shop/db', ' consistent')} --yes`] },
       '--at': { replace: [/2030\S+/, '$(date -u +%FT%TZ) --yes'] },
+      '--online': CONFIRMED,
       '--as': { prints: /staging\/db/ },
       psql: { until: 'tepui exec shop/db -- true', replace: ['psql -U postgres', 'cat'], prints: /^row$/m },
     },
   },
-  snapshots: { cluster: {}, steps: { '--online': CONFIRMED } },
   doctor: {
     cluster: { agents: 1 },
     steps: {
@@ -285,7 +286,7 @@ export const LEFT_OUT: Readonly<Record<string, string>> = {
   'three-hosts': REASONS.host,
   upgrade: REASONS.host,
   'own-ca': REASONS.unchanged,
-  pipeline: REASONS.software,
+  'run-a-pipeline': REASONS.unchanged,
   'write-a-framework': REASONS.unchanged,
   chaos: REASONS.long,
   incidents: REASONS.damage,
@@ -293,14 +294,14 @@ export const LEFT_OUT: Readonly<Record<string, string>> = {
 
 /** What the tests must find, so that they overlook nothing. */
 export const EXPECTED = {
-  calls: 264,
-  mentions: 317,
-  blocks: { spec: 21, Compose: 8, policy: 7, master: 6, agent: 2, chaos: 1, 'Prometheus, not checked': 1 },
+  calls: 254,
+  mentions: 318,
+  blocks: { spec: 22, Compose: 8, policy: 7, master: 6, agent: 2, chaos: 1, 'Prometheus, not checked': 1 },
   fates: {
-    run: 152,
-    [REASONS.unchanged]: 35,
-    [REASONS.software]: 95,
-    [REASONS.host]: 54,
+    run: 157,
+    [REASONS.unchanged]: 39,
+    [REASONS.software]: 79,
+    [REASONS.host]: 55,
     [REASONS.long]: 7,
     [REASONS.terminal]: 1,
     [REASONS.damage]: 2,

@@ -1,4 +1,4 @@
-// Upgrades the files under running processes of 0.5.0, so every path that those use must work in this build too. Each
+// Upgrades the files under running processes of 0.6.0, so every path that those use must work in this build too. Each
 // test goes on from the one before it.
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
@@ -57,7 +57,7 @@ async function tracesOn(host: DaemonHost): Promise<string[]> {
   return [...listed.split('\n').filter(Boolean), ...processes];
 }
 
-describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', () => {
+describe('a cluster of 0.6.0 with containers, a volume with copies and a gang', () => {
   const directory = tempDirectory();
   const inDirectory = (name: string): string => path.join(directory.path, name);
   /** Each host mounts a directory of its own here, so the hosts are upgraded one by one. */
@@ -155,7 +155,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
     else directory.remove();
   });
 
-  it('replaces a killed supervisor of 0.5.0 by its standby shell, while no agent runs', async () => {
+  it('replaces a killed supervisor of 0.6.0 by its standby shell, while no agent runs', async () => {
     const standby = await standbyOf(orphaned);
     install(orphaned, 'new');
     await orphaned.stop('agent', 'SIGTERM');
@@ -167,7 +167,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
     assert.equal(await supervisorOf(orphaned), standby);
   });
 
-  it('lets an agent of 0.5.0 start a lease guard from the new files', async () => {
+  it('lets an agent of 0.6.0 start a lease guard from the new files', async () => {
     const guard = await ownerOf(primary, GUARD_LOCK);
     install(primary, 'new');
     await primary.sh(`kill -KILL ${guard}`);
@@ -191,7 +191,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
     assert.deepEqual(await runningTasks(), tasks);
   });
 
-  it('starts new tasks under the supervisors of 0.5.0', async () => {
+  it('starts new tasks under the supervisors of 0.6.0', async () => {
     // A supervisor starts a command with a `workingDir` through its helper program.
     await site.apply(
       { ...ON_EACH_HOST, name: 'helped', command: 'exec sleep 1d', workingDir: 'work' },
@@ -205,7 +205,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
     assert.deepEqual(await Promise.all([primary, third].map(supervisorOf)), oldSupervisors);
   });
 
-  it('stops and removes the containers that 0.5.0 started', async () => {
+  it('stops and removes the containers that 0.6.0 started', async () => {
     await site.tepui('services', 'remove', 'web');
     await site.until('each host has one container and one bundle', () =>
       site.hosts.every(
@@ -218,7 +218,7 @@ describe('a cluster of 0.5.0 with containers, a volume with copies and a gang', 
     for (const host of site.hosts) assert.doesNotMatch(supervisorLog(host), /clean-up command failed/);
   });
 
-  it('has a supervisor of 0.5.0 kill a writer whose lease has expired, and fails over', async () => {
+  it('has a supervisor of 0.6.0 kill a writer whose lease has expired, and fails over', async () => {
     await volumes.untilCopied();
     // The agent and the guard would renew the lease, or kill the writer themselves.
     primary.signal('agent', 'SIGSTOP');

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { parseAttributes, parseResources } from '../../../../lib/base/resources/index.js';
 import { grpcConnector } from '../../../../lib/agent/control/grpc/connector.js';
-import { OUTDATED_MASTER, type MasterLink, type MasterMessage } from '../../../../lib/agent/common/link.js';
+import { type MasterLink, type MasterMessage } from '../../../../lib/agent/common/link.js';
 import { refOf, type AgentRegistration, type StatusUpdate } from '../../../../lib/agent/common/types.js';
 import {
   TepuiError,
@@ -150,18 +150,10 @@ describe('stream of an agent over gRPC', () => {
       ...new MasterDouble().registered(),
       unknownTasks: [],
       authMode: '',
-      servesNames: true,
-      servesNetwork: true,
-      servesRegistries: true,
-      servesImages: true,
-      servesCopies: true,
-      servesShutdown: true,
       servesHistory: true,
       ip: '10.0.0.7',
     };
     assert.deepEqual(await tell(registered), registered);
-    const outdated = { kind: 'refused', code: 'UNSUPPORTED', message: OUTDATED_MASTER };
-    assert.deepEqual(await tell({ ...registered, servesHistory: false }), outdated);
     const ref = { frameworkId: 'F1' as FrameworkId, taskId: shellTask('t', '').taskId };
     assert.deepEqual(await tell({ kind: 'kill', ...ref, graceMs: null, revision: 3 }), {
       kind: 'kill',

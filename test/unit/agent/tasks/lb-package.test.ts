@@ -5,10 +5,8 @@ import { AgentCheckpoint } from '../../../../lib/agent/tasks/checkpoint/checkpoi
 import { describeTask } from '../../../../lib/agent/tasks/logs/describe.js';
 import { ORCHESTRATOR_ID, type FrameworkId } from '../../../../lib/base/primitives/index.js';
 import { SYSTEM } from '../../../../lib/client/internal/index.js';
-import { AgentHarness } from '../../../support/agent/agent-harness.js';
 import { launch } from '../../../support/agent/launches.js';
 import { MasterDouble } from '../../../support/agent/master-double.js';
-import { eventually } from '../../../support/eventually.js';
 import { quiet } from '../../../support/quiet.js';
 import { tempDirectory } from '../../../support/temp-directory.js';
 
@@ -40,21 +38,6 @@ describe('a task of the package lb', () => {
   it('has its access log shipped only if the orchestrator launched it', () => {
     assert.equal(describeTask(taskWith(SCRIPT)).isBalancer, true);
     assert.equal(describeTask(taskWith(SCRIPT, ADMIN, 'F1' as FrameworkId)).isBalancer, undefined);
-  });
-
-  it('is a load balancer to the isolators', async () => {
-    const rig = new AgentHarness();
-    try {
-      await rig.agent.start();
-      await eventually(() => rig.agent.status().registered, 10_000);
-      // The double's pids are those of other processes, whose priority must not change.
-      rig.supervisor.startsAtOnce = false;
-      taskWith(SCRIPT, ADMIN, ORCHESTRATOR_ID, rig.master);
-      await eventually(() => rig.supervisor.orders.length > 0, 10_000);
-      assert.equal(rig.supervisor.orders[0]!.env['LB_HAS_STOP_FLAGS'], '1');
-    } finally {
-      await rig.close();
-    }
   });
 
   it("is recognised in the agent's log of release 0.4.0, which has no mark", async () => {

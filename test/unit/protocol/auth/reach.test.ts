@@ -112,7 +112,6 @@ describe('what reaches a task', () => {
         .filter(({ owner }) => owner.endsWith('/db'))
         .map(({ source, uses }) => `${source} ${uses[0]!.uidOwner ?? uses[0]!.user}`);
 
-
     it("is that of a service's task and of its version for a rollback, after an admin has changed the spec", async () => {
       await deploy(ANN, OF_ANN);
       await cluster.run(600_000);

@@ -13,7 +13,11 @@ import {
   type AuthorizationRule,
   type UidRange,
 } from '../../../../lib/protocol/auth/index.js';
-import { findAuthorizedLaunch, mesosCodecs, withAuthorizedLaunch } from '../../../../lib/protocol/wire/index.js';
+import {
+  findAuthorizedLaunch,
+  mesosCodecs,
+  withAuthorizedLaunch,
+} from '../../../../lib/protocol/wire/index.js';
 
 const LIMITED = { root: false, privileged: false };
 const TASKS = ['task.launch', 'task.exec', 'task.read'];

@@ -227,12 +227,6 @@ describe('messages that carry Mesos', () => {
       timeoutMs: 15_000,
       unknownTasks: [{ frameworkId, taskId }],
       authMode: '',
-      servesNames: false,
-      servesNetwork: false,
-      servesRegistries: false,
-      servesImages: false,
-      servesCopies: false,
-      servesShutdown: false,
       servesHistory: false,
       ip: '10.0.0.7',
     };

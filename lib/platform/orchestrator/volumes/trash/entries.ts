@@ -85,7 +85,7 @@ export async function readTrash(
   return { entries, keepMs: answer.trash_ms };
 }
 
-/** Reads all pages, and drops repeated entries. New entries shift the pages, and an agent of 0.5.0 always sends the first one. */
+/** Reads all pages, and drops repeated entries, since new entries shift the pages. */
 async function allPages(ask: (offset: number) => Promise<api.VolumeAnswer>): Promise<api.VolumeAnswer> {
   let trash: readonly api.VolumeAnswerTrashed[] = [];
   for (let offset = 0; ; offset += TRASH_PAGE_ENTRIES) {

@@ -2,17 +2,12 @@ import assert from 'node:assert/strict';
 import { Items } from '../items.js';
 import { freezeEachMaster, replicaEnv, type ConformanceRig } from '../rig.js';
 
-/** `launchesItself` is for clients that send each launch, so that the case can drop one. */
-export function itemCases(rig: ConformanceRig, launchesItself = false): void {
+export function itemCases(rig: ConformanceRig): void {
   it('runs 100 items exactly once through a leader kill, frozen masters, and killed and frozen replicas', async () => {
     const items = new Items((replica) => replicaEnv(rig.cluster, replica), 'conformance', 100);
     rig.defer(() => items.stop());
     await items.start('r1', rig.command).line(/^active$/);
     await items.release(3);
-    if (launchesItself) {
-      await rig.cluster.dropReply('r1', 'launch', () => items.release(3));
-      await rig.cluster.dropRequest('r1', 'launch', () => items.release(3));
-    }
     items.start('r2', rig.command);
     await Promise.all([rig.cluster.killLeader(), items.release(6)]);
     await freezeEachMaster(rig.cluster, () => items.release(4));

@@ -1,23 +1,20 @@
 import assert from 'node:assert/strict';
 import { TepuiError } from '../../../../../lib/base/primitives/index.js';
 import type { UpgradePlan } from '../../../../../lib/interfaces/cli/upgrade-plan.js';
+import {
+  oldSupervisorFindings,
+  unsetLimitsFindings,
+} from '../../../../../lib/platform/observe/doctor/hosts.js';
 import { ADDRESSES } from '../../../client/fake-group.js';
 import type { MemberStatus } from '../../../../../lib/client/index.js';
-import { upgradeCheckCommand } from '../../../../../lib/interfaces/cli/index.js';
+import { addUpgradeCheck } from '../../../../../lib/interfaces/cli/index.js';
 import { CLIENT_SET, main, type CommandRow } from '../../../../../lib/interfaces/cli/program/index.js';
 import { describeSkips } from '../../../../../lib/interfaces/cli/upgrade-path.js';
 import { Harness, answerStatus, member } from '../harness.js';
 
 class CheckHarness extends Harness {
-  hostBlockers: string[] = [];
-
   override start(...argv: string[]): Promise<number> {
-    const row: CommandRow = [
-      'upgrade-check',
-      'hosts',
-      '',
-      async () => (program, run) => void upgradeCheckCommand(program, run, () => this.hostBlockers),
-    ];
+    const row: CommandRow = ['upgrade-check', 'hosts', '', async () => addUpgradeCheck];
     return main(argv, this.io, { ...CLIENT_SET, rows: [row] });
   }
 }
@@ -168,10 +165,25 @@ describe('tepui upgrade-check', () => {
     assert.match(warnings[0]!, /^agent a1: release 0\.5\.0 is too old/);
   });
 
-  it('fails if --to skips a release, or if this host cannot be upgraded', async () => {
+  it('fails if --to skips a release', async () => {
     assert.match(await blockers('--to', '0.11.0'), /too old for 0\.11\.0.* upgrade to 0\.10\.0 first/);
-    harness.hostBlockers = ['an old task supervisor'];
-    assert.equal(await blockers(), 'an old task supervisor');
+  });
+
+  it('warns of an old task supervisor, and fails if --to cannot use it', async () => {
+    const release = '0.7.0';
+    cluster({ m1: { release }, m2: { release }, m3: { release } });
+    agentIs('registered', release);
+    const host = { kind: 'agent', id: 'e7', name: 'a1' } as const;
+    const findings = [...oldSupervisorFindings(host, 41), ...unsetLimitsFindings(host, true)];
+    harness.group.answers.set('doctor', () => ({ findings }));
+    const text = /^The task supervisor of agent a1 is too old for release 0\.8\.0\. Drain .* `kill -9 41`/;
+    for (const flags of [[], ['--to', '0.7.1']]) {
+      const { ready, warnings } = await check(...flags);
+      const aboutAgent = warnings.filter((one) => one.includes('a1'));
+      assert.deepEqual([ready, aboutAgent.filter((one) => text.test(one)).length], [true, 1]);
+      assert.doesNotMatch(aboutAgent.join(), /enforces no limits/);
+    }
+    for (const to of ['0.8.0', '0.8.0-rc.1']) assert.match(await blockers('--to', to), text);
   });
 
   it('allows one step at a time, also to a new major version', () => {

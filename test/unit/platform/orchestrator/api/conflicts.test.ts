@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { applyRequestOf } from '../../../../../lib/interfaces/api/http/marathon/changes.js';
 import { planApply, type ApplyInput } from '../../../../../lib/platform/orchestrator/api/apply.js';
 import { killWrites, scaleWrites } from '../../../../../lib/platform/orchestrator/api/changes.js';
-import type { MastersBelow } from '../../../../../lib/platform/orchestrator/api/levels.js';
+import { checkKeysKnown, type MastersBelow } from '../../../../../lib/platform/orchestrator/api/levels.js';
 import { ServiceRecords } from '../../../../../lib/platform/orchestrator/services/records.js';
 import {
   encodeSpec,
@@ -118,16 +118,15 @@ describe('a change of a stored service', () => {
   });
 
   it('may use a later key only once every master knows it', () => {
-    const counted = { spec: web({ update: { stopFirst: true } }) };
-    const oneIsOld: MastersBelow = (level) => (level > 16 ? ['m2'] : null);
-    assert.throws(() => apply(counted, oneIsOld), {
+    const spec = web({ api: { generation: 1 } });
+    const oneIsOld: MastersBelow = (level) => (level > 17 ? ['m2'] : null);
+    assert.throws(() => checkKeysKnown(spec, oneIsOld), {
       code: 'UNSUPPORTED',
       message:
-        'service web: update.stopFirst: needs command level 17 on every master; upgrade m2, or remove the key',
+        'service web: api.generation: needs command level 18 on every master; upgrade m2, or remove the key',
     });
-    assert.throws(() => apply(counted, () => []), { code: 'NO_LEADER' });
-    apply({ spec: web({ ...CHANGED, update: { stopFirst: false, watchFor: 5 } }) }, oneIsOld);
-    apply(counted);
-    assert.deepEqual([stored().version, stored().spec.update.stopFirst], [3, true]);
+    assert.throws(() => checkKeysKnown(spec, () => []), { code: 'NO_LEADER' });
+    apply({ spec: web({ ...CHANGED, update: { stopFirst: true } }) }, oneIsOld);
+    assert.deepEqual([stored().version, stored().spec.update.stopFirst], [2, true]);
   });
 });

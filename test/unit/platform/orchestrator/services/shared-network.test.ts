@@ -13,8 +13,7 @@ describe('a service with networkOf', () => {
 
   async function running(owner: Partial<ServiceInput> = {}): Promise<ModelCluster> {
     const cluster = new ModelCluster(1, 4);
-    for (const id of cluster.agents.keys())
-      cluster.changeAgent(id, { network: { joined: true, fault: '' } });
+    for (const id of cluster.agents.keys()) cluster.changeAgent(id, { network: { joined: true, fault: '' } });
     cluster.apply({ ...web, ...owner }, side);
     await cluster.run(120_000);
     return cluster;
