@@ -93,6 +93,14 @@ describe("a team's view of a host whose agent is root", () => {
       );
     });
 
+    it("has the team's own /run/lock, so only the team's tasks wait for its locks", async () => {
+      const lock = `/run/lock/${name}`;
+      await written(rig, start(ANN, `flock ${lock} sh -c 'echo held; ${IDLE}'`).task.taskId);
+      const attempt = `flock -n ${lock} echo free || echo taken`;
+      assert.deepEqual([await output(ANN, attempt), await output(BOB, attempt)], ['taken', 'free']);
+      assert.equal(fs.existsSync(lock), false);
+    });
+
     it("shows only the team's processes, while an admin's task sees all", async () => {
       await written(rig, start(ANN, `echo up; sleep 600; : ${name}-hush`).task.taskId);
       const search = `cat /proc/[0-9]*/cmdline 2> /dev/null | grep -ac '${name}-hus[h]' || true`;

@@ -37,7 +37,7 @@ const OPEN_AND_STICKY = 0o1777;
 const INNER = 'inner';
 
 /**
- * One user's /tmp, /var/tmp, /dev/shm, /proc and IPC objects on this host. The files are in directories that only root can
+ * One user's /tmp, /var/tmp, /dev/shm, /run/lock, /proc and IPC objects on this host. The files are in directories that only root can
  * reach from outside. The namespaces outlive the agent, so tasks, checks and `exec` share them across its restarts.
  */
 export class TeamView {
@@ -131,11 +131,9 @@ export class TeamView {
     );
     const shm = this.memory.find('shm') ?? this.memory.create('shm', SHARED_MEMORY);
     const links = claimDirectory(this.memory.find('links') ?? this.memory.create('links'), INNER, 0o755);
-    const own = {
-      '/tmp': tmp!,
-      '/var/tmp': varTmp!,
-      [SHARED_MEMORY]: claimDirectory(shm, INNER, OPEN_AND_STICKY),
-    };
+    const inMemory = claimDirectory(shm, INNER, OPEN_AND_STICKY);
+    // One directory serves /run/lock and /dev/shm, so one limit counts both. It lies in the host's /dev/shm, so that is covered last.
+    const own = { '/tmp': tmp!, '/var/tmp': varTmp!, '/run/lock': inMemory, [SHARED_MEMORY]: inMemory };
     const covers = Object.entries(own).flatMap(([target, source]) =>
       realPaths([target]).map((real) => [source, real] as const),
     );
