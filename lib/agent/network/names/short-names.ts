@@ -43,7 +43,8 @@ export class ShortNames {
 
   /**
    * Resolves a name for a client, or returns null if the query should be forwarded. Names of the client's own role win
-   * over those of other roles, and another role's service never takes a name that looks public.
+   * over those of other roles. Another role's service never takes a name that looks public, and takes a name with one
+   * label, which may be an outside host's, only if it admits the client's role.
    */
   lookup(
     host: string,
@@ -56,9 +57,11 @@ export class ShortNames {
     const isOwn = ({ service }: Entry): boolean => roles.includes(service.role);
     const [near = [], far = []] = [inGroup(host, group), host].map((name) => this.entries.get(name));
     const own = near.find(isOwn) ?? far.find(isOwn) ?? this.neighbour(host, client, isOwn);
+    const ofOtherRole = ([first]: readonly Entry[]): Entry | undefined =>
+      first && (host.includes('.') || admitsRole(first.service, client)) ? first : undefined;
     const found =
       own ??
-      (looksPublic(host) ? undefined : foreign(near[0], far[0], client)) ??
+      (looksPublic(host) ? undefined : foreign(ofOtherRole(near), ofOtherRole(far), client)) ??
       this.composeEntries(host).find((entry) => isOwn(entry) && this.isPeer(entry.service, client!));
     const isItself =
       found?.service.earlyTraffic === true && isOwn(found) && found.service.name === client?.name;
@@ -117,9 +120,12 @@ function foreign(
   client: TaskNameIdentity | undefined,
 ): Entry | undefined {
   if (near === undefined || far === undefined) return near ?? far;
-  const isReachable = far.service.roles?.includes(client?.role ?? '') !== false;
   const isThirdRole = !withDefaultRoles([near.service.role]).includes(far.service.role);
-  return isReachable && isThirdRole && far.place < near.place ? far : near;
+  return admitsRole(far.service, client) && isThirdRole && far.place < near.place ? far : near;
+}
+
+function admitsRole({ roles }: NamedService, client: TaskNameIdentity | undefined): boolean {
+  return client === undefined || roles === null || roles.includes(client.role);
 }
 
 function entryOf(service: NamedService, claimId: string, name: string, host = service.virtualAddress): Entry {

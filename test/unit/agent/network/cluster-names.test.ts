@@ -27,7 +27,8 @@ function resolver(services: readonly api.DiscoveredService[], tasks: readonly Lo
 
 describe('names in the cluster network', () => {
   it('mean the own group first, and need the group from elsewhere', () => {
-    const resolve = resolver([inNetwork('db', 1), inNetwork('shop/db', 2), inNetwork('shop/cache', 3)]);
+    const open = inNetwork('db', 1, [], { roles: ['blog'] });
+    const resolve = resolver([open, inNetwork('shop/db', 2), inNetwork('shop/cache', 3)]);
     assert.equal(resolve('db'), '10.209.0.2');
     assert.equal(resolve('db', { role: 'shop', name: 'job:shop/Migrate' }), '10.209.0.2');
     assert.equal(resolve('db', STRANGER), '10.209.0.1');
@@ -116,6 +117,18 @@ describe('names in the cluster network', () => {
     assert.deepEqual(
       [resolve('github.com'), resolve('heise.de'), resolve('pg'), resolve('github.com', STRANGER)],
       ['upstream', 'upstream', '10.209.0.4', '10.209.0.1'],
+    );
+  });
+
+  it('hide an outside host with one label only from the roles that the service admits', () => {
+    const resolve = resolver([
+      inNetwork('nas', 1),
+      inNetwork('blog/ldap', 2),
+      inNetwork('mail', 3, [], { any_role: true }),
+    ]);
+    assert.deepEqual(
+      [resolve('nas'), ...['nas', 'ldap', 'mail'].map((host) => resolve(host, STRANGER))],
+      ['10.209.0.1', 'upstream', 'upstream', '10.209.0.3'],
     );
   });
 
