@@ -18,6 +18,7 @@ import type { ClusterNetwork } from '../network/cluster-network.js';
 import type { HostFirewall } from '../network/firewall/host-firewall.js';
 import type { Bundles } from './bundles.js';
 import { containerInfoOf } from './image-isolator.js';
+import { filterBridgeTraffic } from '../network/containers/bridge-filter.js';
 import {
   addressesOf,
   attach,
@@ -28,12 +29,13 @@ import {
 import { redirectDockerResolver } from '../network/containers/docker-resolver.js';
 import {
   addHostsOfHost,
+  hasLoopbackResolver,
   lacksResolver,
   nameMounts,
   ownHostname,
   writeNameFiles,
 } from '../network/containers/name-files.js';
-import { networkFor } from '../network/containers/networks.js';
+import { isOnBridge, networkFor } from '../network/containers/networks.js';
 import { readAttachment, writeAttachment } from './runtime/bundle.js';
 import type { ContainerSettings } from '../common/container-settings.js';
 
@@ -116,7 +118,9 @@ export class NetworkIsolator implements Isolator {
     const order = await this.bundles.open(container, given);
     writeAttachment(bundle, planned);
     const [attached] = await Promise.all([attach(planned), this.firewall.admit(planned)]);
-    const nameserver = await this.provideNameserver(attached);
+    const isTeamOnBridge = container.ofTeam === true && isOnBridge(attached);
+    if (isTeamOnBridge) await filterBridgeTraffic(attached);
+    const nameserver = await this.provideNameserver(attached, isTeamOnBridge);
     const attachment = { ...attached, nameserver };
     writeAttachment(bundle, attachment);
     this.firewall.watch(attachment);
@@ -127,14 +131,19 @@ export class NetworkIsolator implements Isolator {
     return this.enter(container, order);
   }
 
-  private async provideNameserver(attachment: CniAttachment): Promise<string | undefined> {
+  private async provideNameserver(
+    attachment: CniAttachment,
+    isTeamOnBridge: boolean,
+  ): Promise<string | undefined> {
     const { router, netns, nameserver, result = {} } = attachment;
     if (router !== undefined) {
       if (nameserver !== undefined) await redirectDockerResolver(netns, `${nameserver}:53`);
       return nameserver;
     }
     const listener = nameserverFor(this.dns, this.settings.bridgeSubnet, result);
-    return listener ?? (lacksResolver(attachment) ? this.bridgeResolver.admit(attachment) : undefined);
+    // The bridge replaces the host's network for a team, so it needs the names that only the host's own resolver knows.
+    const isForwarded = isTeamOnBridge ? hasLoopbackResolver() : lacksResolver(attachment);
+    return listener ?? (isForwarded ? this.bridgeResolver.admit(attachment) : undefined);
   }
 
   /**

@@ -105,7 +105,11 @@ function clusterSettings(ofHost: string, { options }: CniAttachment): string {
 export function lacksResolver(attachment: CniAttachment): boolean {
   const usable = resolverOf(attachment).replaceAll(LOOPBACK_SERVER, '');
   const isOwn = (attachment.result?.dns?.nameservers ?? []).length > 0;
-  return !isOwn && usable.search(ANY_SERVER) < 0 && read('/etc/resolv.conf').search(LOOPBACK_SERVER) >= 0;
+  return !isOwn && usable.search(ANY_SERVER) < 0 && hasLoopbackResolver();
+}
+
+export function hasLoopbackResolver(): boolean {
+  return read('/etc/resolv.conf').search(LOOPBACK_SERVER) >= 0;
 }
 
 function reachableResolvers(): string {

@@ -91,7 +91,7 @@ export class BridgeResolver {
     const done = this.work.then(task).catch((error: Error) => {
       this.logger.warn(
         { error: error.message },
-        "a container resolves no names, since the host's resolvers are all on loopback; install nftables and use the bridge, or set listen.dns",
+        "a container cannot ask the host's resolvers on loopback; install nftables and use the bridge, or set listen.dns",
       );
       return undefined;
     });

@@ -4,6 +4,7 @@ import { agentAddressOf } from '../../../cluster/master/agents/index.js';
 import { taskMessage } from '../../../cluster/master/index.js';
 import type { Replica } from '../../../consensus/replica/index.js';
 import { TASK_STATE, type StateEvent, type TaskView } from '../../../consensus/state/index.js';
+import { BRIDGE_NETWORK, type mesos } from '../../../protocol/wire/index.js';
 import { mesosLabel } from '../../../workloads/dns/index.js';
 
 interface NamedPort {
@@ -17,7 +18,7 @@ interface NamedPort {
 export interface NamedTask {
   readonly label: string;
   readonly agentAddress: string;
-  /** The task's IP address in a container network, or null if it has none. */
+  /** The task's IP address in a container network, or null if clients use its agent's. */
   readonly containerAddress: string | null;
   readonly hostPorts: readonly NamedPort[];
   /** The ports of the task's DiscoveryInfo, or null without one. */
@@ -116,7 +117,7 @@ export class TaskNames {
     return {
       label: mesosLabel(discovery?.name ?? task.name),
       agentAddress: agentAddressOf(agent),
-      containerAddress: status?.container_status?.network_infos?.[0]?.ip_addresses?.[0]?.ip_address ?? null,
+      containerAddress: containerAddressIn(status?.container_status?.network_infos?.[0]),
       hostPorts: numbers
         .slice(0, PORTS_PER_TASK)
         .map((number) => ({ number, name: null, protocol: null }))
@@ -124,4 +125,11 @@ export class TaskNames {
       discoveryPorts: declared?.filter(isPort) ?? null,
     };
   }
+}
+
+/** An address on the bridge holds on one host only, so a task whose ports keep their numbers there has its agent's address. */
+function containerAddressIn(network: mesos.NetworkInfo | undefined): string | null {
+  const ports = network?.name === BRIDGE_NETWORK ? (network.port_mappings ?? []) : [];
+  if (ports.length > 0 && ports.every((one) => one.host_port === one.container_port)) return null;
+  return network?.ip_addresses?.[0]?.ip_address ?? null;
 }

@@ -1,13 +1,16 @@
 // Run by ../root-in-images.test.ts.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import dgram from 'node:dgram';
+import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import packets from 'dns-packet';
 import { stringify } from 'yaml';
-import { Scheduler, taskInfos } from '../../../../lib/client/index.js';
+import { Scheduler, offeredPorts, taskInfos } from '../../../../lib/client/index.js';
 import { packEntries } from '../../../../lib/workloads/spec/archive/index.js';
 import { SecuredCluster } from '../../../unit/protocol/auth/support/secured-cluster.js';
 import { TeamFramework } from '../../../unit/protocol/auth/support/team.js';
@@ -44,6 +47,9 @@ services:
     stop_grace_period: 0s
 volumes: { data: {} }
 `;
+
+/** The box has its own loopback, so this port is free. */
+const MASTERS_DNS = '127.0.0.1:5053';
 
 const NOT_COVERED = /`rootInImages` covers only containers with an image/;
 
@@ -91,7 +97,16 @@ describe('a team with rootInImages on a secure cluster', () => {
     registry = new Registry(path.join(cluster.dir, 'registry'));
     await registry.start();
     image = registry.push('plain');
-    await cluster.startMasters({ network: { range: '10.208.0.0/16', virtualRange: '10.209.0.0/16' } });
+    await cluster.startMasters({
+      listen: {
+        grpc: cluster.grpc[0],
+        http: cluster.http[0],
+        peer: cluster.peers[0],
+        zookeeper: 'off',
+        dns: MASTERS_DNS,
+      },
+      network: { range: '10.208.0.0/16', virtualRange: '10.209.0.0/16' },
+    });
     // The agent allows these, so only the policy can refuse them.
     const allowed = { allowPrivileged: true, hostPaths: [cluster.dir] };
     const registries = [{ host: REGISTRY, insecure: true, ...ACCOUNT }];
@@ -164,6 +179,93 @@ describe('a team with rootInImages on a secure cluster', () => {
       assert.match(output, /^net:\[\d+\]\noutside$/m);
       assert.ok(!output.includes(hostNetwork), output);
     }
+  });
+
+  it('reaches other containers on the bridge only at the ports that they publish on the host', async () => {
+    const command = 'httpd -p 7000 -h /www; exec httpd -f -p $PORT0 -h /www';
+    const spec = { command, stopGrace: 0, network: 'bridge', ports: ['http'], health: '/' };
+    const authors = { caller: team, neighbour: await cluster.token('bob', ['team']), trusted: admin };
+    for (const [name, author] of Object.entries(authors))
+      await succeed(author, ...applying({ ...spec, name }));
+    const endpointOf = async (name: string) => {
+      const { ports } = await until(`${name} is ready`, async () =>
+        (await cluster.admin.services.get(name)).instances.find(({ healthy }) => healthy === true),
+      );
+      const address = await succeed(admin, 'exec', name, '--', 'hostname', '-i');
+      return { direct: `${address}:7000`, published: `172.27.64.1:${ports[0]!.port}` };
+    };
+    const get = (endpoint: string): string => `wget -q -O - http://${endpoint}`;
+    const own = await endpointOf('caller');
+    for (const { direct, published } of [await endpointOf('neighbour'), await endpointOf('trusted')])
+      assert.match(
+        await inside('caller', `${get(direct)}; ${get(published)}`),
+        /^.*No route to host\nhello$/,
+      );
+    assert.equal(await inside('caller', `${get(own.direct)}; ${get(own.published)}`), 'hello\nhello');
+    assert.equal(await succeed(admin, 'exec', 'trusted', '--', 'sh', '-c', get(own.direct)), 'hello');
+    assert.equal(await inside('caller', 'ip -6 address show dev eth0'), '');
+    await succeed(admin, 'services', 'remove', ...Object.keys(authors), '--yes');
+  });
+
+  it('hears no broadcast on the bridge', async () => {
+    await succeed(team, ...applying({ name: 'deaf', stopGrace: 0 }));
+    const address = await inside('deaf', 'hostname -i');
+    const socket = dgram.createSocket('udp4');
+    await once(socket.bind(), 'listening');
+    socket.setBroadcast(true);
+    for (const target of ['172.27.79.255', address]) socket.send('hello', 7000, target);
+    const counters = await until('the direct datagram has arrived', async () => {
+      const [names, values] = (await inside('deaf', 'grep ^Udp: /proc/net/snmp'))
+        .split('\n')
+        .map((line) => line.split(' '));
+      const all = new Map(names!.map((name, i) => [name, values![i]]));
+      return all.get('NoPorts') === '1' && all;
+    });
+    socket.close();
+    assert.equal(counters.get('IgnoredMulti'), '0');
+    await succeed(team, 'services', 'remove', 'deaf', '--yes');
+  });
+
+  it("asks the host's own resolver from the bridge, also under systemd-resolved", async () => {
+    const stub = dgram.createSocket('udp4', (query, { port, address }) => {
+      const { id, questions = [] } = packets.decode(query);
+      const answers = questions.map(({ name }) => ({ type: 'A' as const, name, data: '192.0.2.7' }));
+      stub.send(packets.encode({ type: 'response', id, questions, answers }), port, address);
+    });
+    await once(stub.bind(53, '127.0.0.53'), 'listening');
+    fs.mkdirSync('/run/systemd/resolve', { recursive: true });
+    fs.writeFileSync('/run/systemd/resolve/resolv.conf', 'nameserver 172.27.64.1\n');
+    execFileSync('mount', [
+      '--bind',
+      cluster.write('resolv.conf', 'nameserver 127.0.0.53\n'),
+      '/etc/resolv.conf',
+    ]);
+    try {
+      const lookup = ['nslookup', '-type=a', 'web.service.tepui'];
+      assert.match(
+        await succeed(team, 'run', '--role', 'team', '--image', image, '--', ...lookup),
+        /192\.0\.2\.7/,
+      );
+    } finally {
+      execFileSync('umount', ['/etc/resolv.conf']);
+      stub.close();
+    }
+  });
+
+  it("is found at its agent's address under Mesos-DNS's name for a framework's task on the bridge", async () => {
+    const own = new TeamFramework({ ...cluster.connection(team), name: 'named', roles: ['team'] });
+    await own.framework.start();
+    const offer = await own.offer();
+    const ports = offeredPorts(offer, 1);
+    const tasks = taskInfos(offer, [
+      { id: 'web', image, command: 'sleep 1000', cpus: 0.1, memMb: 64, ports },
+    ]);
+    await own.framework.accept([offer.id.value], tasks);
+    await taskOf('web');
+    const resolver = new Resolver();
+    resolver.setServers([MASTERS_DNS]);
+    assert.deepEqual(await resolver.resolve4('web.named.tepui'), ['127.0.0.1']);
+    await own.framework.close();
   });
 
   it('lets CI run a migration with `run --like`, but not enter the service itself', async () => {

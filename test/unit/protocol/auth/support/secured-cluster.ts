@@ -43,7 +43,7 @@ export class SecuredCluster extends LoopbackCluster {
   /** The `bin/tepui` of another release, by the id of the master or agent that is to run it. */
   readonly programs = new Map<string, string>();
   private readonly agent = new Agent({ keepAlive: true });
-  private readonly peers: readonly string[];
+  readonly peers: readonly string[];
 
   private constructor(masters: number, firstPort: number) {
     super();
