@@ -1000,7 +1000,6 @@ type Operation_Contend_ struct {
 }
 
 type Operation_Put_ struct {
-	// The following kinds are refused with UNSUPPORTED while a master of release 0.5.0 is a member.
 	Put *Operation_Put `protobuf:"bytes,8,opt,name=put,proto3,oneof"`
 }
 
@@ -2674,8 +2673,7 @@ type Operation_Contend struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What others see of this contender, such as its address.
 	Value []byte `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
-	// Whether this is an election. While a master runs 0.5.0, the contender is then named like those of Curator's
-	// LeaderLatch. Otherwise it has no effect.
+	// Whether this is an election. It has no effect.
 	Election      bool `protobuf:"varint,2,opt,name=election,proto3" json:"election,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
