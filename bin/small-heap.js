@@ -3,14 +3,11 @@
 const { subscribe } = require('node:diagnostics_channel');
 const { setFlagsFromString } = require('node:v8');
 
-/** Long enough for the start, whose parsers run hot once and never again. */
-const START_MS = 5000;
 const CALM_MS = 10_000;
 
 function favourSize(isOn) {
-  // The young generation stays at 2 MiB, where it would grow to 16 or 32.
+  // The young generation stays small, where it would grow to 16 or 32 MiB.
   setFlagsFromString(`--semi-space-growth-factor=${isOn ? 1 : 2}`);
-  setFlagsFromString(isOn ? '--optimize-for-size' : '--no-optimize-for-size');
   // Buffers count towards the old generation's limit. With V8's own margin, every 20 MiB of them cause a full collection.
   setFlagsFromString(`--heap-growing-percent=${isOn ? 0 : 200}`);
 }
@@ -25,11 +22,6 @@ function keepHeapSmall() {
     favourSize(false);
     calm = setTimeout(() => favourSize(true), CALM_MS).unref();
   });
-  // Baseline code is several times the size of its bytecode, and V8 never discards it.
-  setFlagsFromString('--no-sparkplug');
-  // The optimising compiler's threads never return the 5 MiB that they would use meanwhile.
-  setFlagsFromString('--no-opt');
-  setTimeout(() => setFlagsFromString('--opt'), START_MS).unref();
 }
 
 module.exports = { keepHeapSmall };

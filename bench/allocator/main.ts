@@ -1,5 +1,5 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { tuneEngine } from '../../lib/programs/node/engine.js';
+import { sizeHeapFor } from '../../lib/programs/node/engine.js';
 import { report } from '../support/report.js';
 import { percentile, round } from '../support/statistics.js';
 import { SHAPES, cluster, type Shape } from './clusters.js';
@@ -94,7 +94,7 @@ const options = new Command('npm run bench -- allocator')
   .parse()
   .opts<Options>();
 
-tuneEngine();
+sizeHeapFor(0);
 const sizes = options.all
   ? AGENTS.flatMap((agents) => FRAMEWORKS.map((frameworks): Size => [agents, frameworks]))
   : options.sizes;

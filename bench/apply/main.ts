@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { tuneEngine } from '../../lib/programs/node/engine.js';
+import { sizeHeapFor } from '../../lib/programs/node/engine.js';
 import { report } from '../support/report.js';
 import { sessionEnds } from './session-ends.js';
 import { writeCosts } from './settings.js';
@@ -14,7 +14,7 @@ const { json } = new Command('npm run bench -- apply')
   .parse()
   .opts<{ json: boolean }>();
 
-tuneEngine();
+sizeHeapFor(0);
 const writes = writeCosts();
 const ends = sessionEnds();
 const human = [

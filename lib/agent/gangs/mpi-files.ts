@@ -60,6 +60,7 @@ export function mpiFiles({ count, slots }: api.MpiRelease, paths: MpiPaths): api
 
 function launchScript({ sandbox, credential, node }: MpiPaths): string {
   const hidden = HIDDEN_VARIABLES.map((name) => `${HIDDEN_PREFIX}${name}=$${name} ${name}=`);
+  // Each of Node's threads counts towards the task's limits on processes.
   const argv = [...node, '--v8-pool-size=1', path.join(sandbox, DIRECTORY, 'main.js'), credential];
   return `#!/bin/sh\n${hidden.join(' ')} exec ${argv.map((word) => shellQuote(word)).join(' ')} "$@"\n`;
 }

@@ -22,7 +22,7 @@ const KEPT: ReadonlySet<string> = new Set([
 
 /** What `bin/tepui` gives a master where a shell reads it. Here this very Node does, whichever is on the path. */
 function ofMaster(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { MALLOC_ARENA_MAX: '1', ...env, NODE_OPTIONS: `--v8-pool-size=0 ${env['NODE_OPTIONS'] ?? ''}` };
+  return { MALLOC_ARENA_MAX: '1', ...env };
 }
 
 /**

@@ -7,7 +7,7 @@ import type { MasterConfig } from './config/master-config.js';
 import { plainPortWarnings } from './zookeeper-ports.js';
 import { checkImportResolved } from './config/zookeeper.js';
 import { keepDescriptors } from './descriptors.js';
-import { sizeHeapByLoad, tuneEngine } from './engine.js';
+import { sizeHeapByLoad } from './engine.js';
 import { die, dieOnUncaught } from './fatal.js';
 import { fileLogger } from './logging.js';
 import { issueMasterCertificate } from './master-certificate.js';
@@ -70,7 +70,6 @@ export async function runMaster(config: MasterConfig): Promise<void> {
     process.stderr.write(`tepui: warning: ${warning}\n`);
     logger.warn({}, warning);
   }
-  tuneEngine();
   sizeHeapByLoad();
   keepDescriptors({ peerPort: parseAddress(listen.peer).port, clock: SYSTEM.clock, logger });
   const process_ = new MasterProcess(config, listen, secrets, logger);

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { parseInheritance, signalNames } from '../../../lib/interfaces/cli/lock/inheritance.js';
 import { TEPUI } from '../../support/dev-cluster.js';
 import { eventually } from '../../support/eventually.js';
 import { suiteOffset } from '../../support/suite-offset.js';
@@ -12,15 +13,15 @@ import { TepuiProcess } from '../../support/tepui-process.js';
 const LIMIT_MS = 60_000;
 const TELLS = `
   const { pid, argv, env } = process;
-  console.error(JSON.stringify({ pid, flags: process.execArgv, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null, options: env.NODE_OPTIONS }));
+  console.error(JSON.stringify({ pid, args: argv.slice(2), arenas: env.MALLOC_ARENA_MAX ?? null, options: env.NODE_OPTIONS, inheritance: env.TEPUI_LOCK_INHERITANCE }));
 `;
 
 interface Told {
   readonly pid: number;
-  readonly flags: readonly string[];
   readonly args: readonly string[];
   readonly arenas: string | null;
   readonly options: string;
+  readonly inheritance?: string;
 }
 
 function told(output: string): Told {
@@ -59,23 +60,34 @@ describe('bin/tepui', () => {
     assert.deepEqual({ pid: node.pid, args: node.args, status }, { pid, args, status: 2 });
   });
 
+  for (const shell of ['sh', 'bash --posix'])
+    it(`records the signals, limit and variables that \`tepui lock\` inherits, through a link and under ${shell}`, function () {
+      if (process.platform !== 'linux') this.skip();
+      const line = `ulimit -Sn 300; exec env --ignore-signal=HUP --block-signal=USR2 a.b=1 ${shell} "$0" lock --help`;
+      const options = { env: { ...process.env, ...env }, timeout: LIMIT_MS };
+      const { stderr } = spawnSync('bash', ['-c', line, within('a link')], options);
+      const { ignoredSignals, blockedSignals, openFiles, environ } = parseInheritance(
+        told(stderr.toString()).inheritance,
+      );
+      assert.deepEqual(
+        [signalNames(ignoredSignals), signalNames(blockedSignals), openFiles],
+        [['SIGHUP'], ['SIGUSR2'], 300n],
+      );
+      assert.ok(environ!.toString().split('\0').includes('a.b=1'));
+    });
+
+  it('records nothing for another command', () => {
+    assert.equal(run(['status', '--help']).node.inheritance, undefined);
+  });
+
   it('gives a master one arena of the allocator, unless the operator says otherwise', () => {
     assert.equal(run(['master', '--help']).node.arenas, '1');
     assert.equal(run(['master', '--help'], { MALLOC_ARENA_MAX: '4' }).node.arenas, '4');
   });
 
-  it('sizes the threads of a master’s V8 by the processors; the operator’s options come later, and win', () => {
-    assert.equal(run(['master', '--help']).node.options, `--v8-pool-size=0 ${env['NODE_OPTIONS']}`);
-  });
-
   it('leaves the allocator and the options of an agent, and so of its tasks, alone', () => {
     const { arenas, options } = run(['agent', '--help']).node;
     assert.deepEqual([arenas, options], [null, env['NODE_OPTIONS']]);
-  });
-
-  it('gives an agent and a load balancer one thread in V8’s pool', () => {
-    const flags = ['agent', 'lb', 'status'].map((command) => run([command, '--help']).node.flags);
-    assert.deepEqual(flags, [['--v8-pool-size=1'], ['--v8-pool-size=1'], []]);
   });
 
   it('does the same for the processes of dev', async () => {

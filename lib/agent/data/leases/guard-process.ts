@@ -12,8 +12,8 @@ import type { Platform } from '../../common/platform/index.js';
 import { hostClockMs, type LeaseFiles } from '../../tasks/supervisor/lease-files.js';
 
 const MAIN = fileURLToPath(new URL('./guard-main.js', import.meta.url));
-/** Node's flags that keep the guard's memory small. */
-const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
+/** A small young generation keeps the guard's memory small. */
+const NODE_FLAGS = ['--max-semi-space-size=1'];
 /** A lease guard that is silent for this long is replaced. That leaves its successor time to renew the leases. */
 const HUNG_MS = 3 * RENEW_MS;
 const START_MS = 60_000;

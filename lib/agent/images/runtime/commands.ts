@@ -38,7 +38,7 @@ export function nodeCommand(script: string, bundle: string): ProcessCommand {
   const main = fileURLToPath(new URL(script, import.meta.url));
   return {
     file: process.execPath,
-    argv: [process.execPath, '--v8-pool-size=1', main, bundle],
+    argv: [process.execPath, main, bundle],
     env: runtimeEnv(),
   };
 }

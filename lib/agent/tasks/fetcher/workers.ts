@@ -6,7 +6,7 @@ import type { CopyJob, Job, FetchReport } from './job.js';
 
 /** The only environment variables that a worker inherits. It runs as the task's user, who must not see the others. */
 const INHERITED = ['NODE_EXTRA_CA_CERTS', 'NODE_USE_SYSTEM_CA', 'SSL_CERT_FILE', 'SSL_CERT_DIR'];
-const NODE_FLAGS = ['--max-old-space-size=256', '--v8-pool-size=0'];
+const NODE_FLAGS = ['--max-old-space-size=256'];
 
 export interface FetchRun {
   readonly job: Job;

@@ -17,10 +17,10 @@ export type LaunchSupervisor = (onExit: (code: number | null, signal: string | n
 
 /**
  * The supervisor needs about 10 KiB per task; the limit only keeps a defect from exhausting the host's memory. A small
- * nursery and a single worker thread keep the process itself small. Its time goes to system calls, which optimised code
- * does not speed up.
+ * young generation keeps the process itself small. `--no-opt` gains nothing, but agents of 0.6.0 and the packages'
+ * before-install.sh take a supervisor without it for one of 0.1.0, and refuse it.
  */
-const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--v8-pool-size=1', '--no-opt'];
+const NODE_FLAGS = ['--max-old-space-size=128', '--max-semi-space-size=1', '--no-opt'];
 
 /** Returns a function that starts the supervisor in its own session, so that it outlives the agent and its terminal. */
 export function supervisorLauncher(options: LauncherOptions): LaunchSupervisor {

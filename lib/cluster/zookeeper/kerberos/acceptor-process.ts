@@ -4,8 +4,8 @@ import { TepuiError } from '../../../base/primitives/index.js';
 import type { AcceptorReply, AcceptorRequest, KerberosSettings } from './messages.js';
 
 const MAIN = fileURLToPath(new URL('./acceptor-main.js', import.meta.url));
-/** They keep the process small. */
-const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
+/** A small young generation keeps the process small. */
+const NODE_FLAGS = ['--max-semi-space-size=1'];
 const CHECK_MS = 60_000;
 
 export interface AcceptorLimits {

@@ -1,5 +1,5 @@
 // What `tepui lock` has inherited, and its command must inherit too. Node changes all of it before any program runs, so
-// the shell line of bin/tepui records it in a variable, as lines of `Name: value`.
+// bin/lock-inheritance.sh records it in a variable, as lines of `Name: value`.
 import { constants } from 'node:os';
 
 export const INHERITANCE_VARIABLE = 'TEPUI_LOCK_INHERITANCE';

@@ -4,8 +4,8 @@ import { LIFELINE_VARIABLE } from '../../../common/lifeline.js';
 import { CONFIG_VARIABLE, type ResolverLaunch } from './protocol.js';
 
 const PROGRAM = new URL('../../../../../../bin/bundle/resolver.js', import.meta.url);
-/** Node's flags that keep the resolver's memory small. */
-const NODE_FLAGS = ['--max-semi-space-size=1', '--v8-pool-size=1'];
+/** A small young generation keeps the resolver's memory small. */
+const NODE_FLAGS = ['--max-semi-space-size=1'];
 
 /** Returns the resolver's command. The data directory is an argument only so that `ps` shows whose resolver it is. */
 export function resolverLaunch(dataDir: string, config: string): ResolverLaunch {

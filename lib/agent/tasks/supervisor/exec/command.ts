@@ -62,6 +62,7 @@ export function throughHelper(order: SpawnOrder, reportFd?: number, enclosure?: 
   const hidden = Object.entries(order.env).map(([name, value]) => [VARIABLE_PREFIX + name, value] as const);
   return {
     file: process.execPath,
+    // Until `execvp`, each of Node's threads counts towards the task's limits on processes.
     argv: [process.execPath, '--v8-pool-size=1', EXEC_HELPER_MAIN, ...order.argv],
     env: { ...Object.fromEntries(hidden), [SETUP_VARIABLE]: JSON.stringify(setup), UV_THREADPOOL_SIZE: '1' },
   };
