@@ -3,7 +3,7 @@
 # when it starts. bin/tepui sources this file in a subshell, so $$ is the process of `tepui lock`.
 exec 2>/dev/null
 
-# The signals come first, and with `exec`, because dash unblocks them as soon as it runs a command and waits for it.
+# The signals come first, and with `exec`, because dash unblocks them as soon as it runs a program in any other way.
 # Without /proc, only an ignored SIGHUP is detected.
 (
   PATH=/usr/bin:/bin:$PATH

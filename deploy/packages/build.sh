@@ -207,7 +207,7 @@ build_rpm() {
   publish "$output/tepui-$package_version-1.$architecture.rpm"
 }
 
-# The image has no distribution: only Tepui, a shell, and the libraries that they load.
+# The image has no distribution: only Tepui, the shell and `readlink` that bin/tepui needs, and their libraries.
 build_image() {
   local files=$work/image layout=$work/layout file=$output/tepui-$version.oci.tar
   mkdir -p "$files"/{opt,etc,bin,usr/bin,var/lib/tepui}
@@ -215,7 +215,8 @@ build_image() {
   cp -al "$app" "$files/opt"
   ln -s /opt/tepui/bin/tepui "$files/usr/bin/tepui"
   cp -L /bin/sh "$files/bin/sh"
-  ldd "$app/node" /bin/sh | grep -oP '^\s.*?\K/\S+' | sort -u | xargs cp -L --parents -t "$files"
+  cp -L /usr/bin/readlink "$files/usr/bin/readlink"
+  ldd "$app/node" /bin/sh /usr/bin/readlink | grep -oP '^\s.*?\K/\S+' | sort -u | xargs cp -L --parents -t "$files"
   echo 'tepui:x:5050:0::/var/lib/tepui:/bin/sh' >"$files/etc/passwd"
   echo 'root:x:0:' >"$files/etc/group"
   # The process has group 0, so that any user id can write its volume.

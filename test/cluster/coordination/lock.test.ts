@@ -207,7 +207,7 @@ describe('tepui lock on a secure cluster', () => {
     });
 
     it('the variables and arguments, byte for byte, and only the two variables of the lock besides', async () => {
-      const odd = `a.b=1 'BASH_FUNC_f%%=() { :; }' IFS=x tepui_environ=y self=z $'LATIN=caf\\xe9\\n'`;
+      const odd = `a.b=1 'BASH_FUNC_f%%=() { :; }' IFS=x tepui_environ=y tepui=z $'LATIN=caf\\xe9\\n'`;
       const own = `grep -avE '^TEPUI_LOCK_(TOKEN|CONTENDER)='`;
       await compare(
         `set -o pipefail; env -i PATH="$PATH" $(env | grep ^TEPUI_) ${odd}`,
