@@ -13,8 +13,8 @@ exec 2>/dev/null
 # shellcheck disable=SC3045 # dash and bash have -S and -n.
 echo "Files: $(ulimit -Sn)"
 
-# A new shell has none of the descriptors that this one has opened for itself.
-/bin/sh -c 'for file in /dev/fd/*; do [ -e "$file" ] && echo "Fd: ${file##*/}"; done'
+# A new shell has none of the descriptors that this one has opened for itself. Only a subshell of dash closes this file.
+(exec /bin/sh -c 'for file in /dev/fd/*; do [ -e "$file" ] && echo "Fd: ${file##*/}"; done')
 
 # The output becomes one variable, which may have at most 128 KiB.
 tepui_environ=$(command -p base64 </proc/$$/environ) && [ ${#tepui_environ} -lt 120000 ] && echo "Environ: $tepui_environ"

@@ -76,6 +76,18 @@ describe('bin/tepui', () => {
       assert.ok(environ!.toString().split('\0').includes('a.b=1'));
     });
 
+  it('records no descriptor of the shell itself, also if all below 10 are taken', function () {
+    if (process.platform !== 'linux') this.skip();
+    const line = 'exec "$0" lock --help 3<&0 4<&0 5<&0 6<&0 7<&0 8<&0 9<&0 10<&- 11<&- 12<&-';
+    const options = { env: { ...process.env, ...env }, timeout: LIMIT_MS };
+    const { stderr } = spawnSync('bash', ['-c', line, within('a link')], options);
+    const { descriptors } = parseInheritance(told(stderr.toString()).inheritance);
+    assert.deepEqual(
+      descriptors.filter((fd) => fd <= 12).sort((a, b) => a - b),
+      [0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
+    );
+  });
+
   it('records nothing for another command', () => {
     assert.equal(run(['status', '--help']).node.inheritance, undefined);
   });
