@@ -1,6 +1,6 @@
 // Tags: ci
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import type { LaunchOrder } from '../../../lib/agent/common/link.js';
@@ -266,8 +266,7 @@ describe("a team's view of a host whose agent is root", () => {
   });
 
   it('is left out by an agent that may not mount, which says so and still runs the task', async () => {
-    const setpriv = spawnSync('which', ['setpriv'], { encoding: 'utf8' }).stdout.trim();
-    await startRig({ wrapper: [setpriv, '--bounding-set=-sys_admin'] });
+    await startRig({ wrapper: ['/usr/bin/setpriv', '--bounding-set=-sys_admin'] });
     try {
       assert.equal(await output(ANN, 'readlink /proc/self/ns/mnt'), fs.readlinkSync('/proc/self/ns/mnt'));
       assert.match(rig.log(), /the agent may not mount \(unshare: .*Operation not permitted/);

@@ -18,6 +18,8 @@ export const PACKAGES = [
   'libc-bin',
   // For the users of teams.
   'passwd',
+  // For small disks on loop devices.
+  'e2fsprogs',
 
   'runc',
   'crun',

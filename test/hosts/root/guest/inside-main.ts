@@ -42,6 +42,8 @@ async function passes(suite: string): Promise<boolean> {
 console.log(
   `guest: Linux ${os.release()}, controllers: ${fs.readFileSync('/sys/fs/cgroup/cgroup.controllers', 'utf8')}`,
 );
+// The guest has no udev, which would load the module on demand.
+spawnSync('modprobe', ['loop'], { stdio: 'inherit' });
 const failed: string[] = [];
 for (const suite of suites.length > 0 ? suites : Object.keys(SUITES))
   if (!(await passes(suite))) failed.push(suite);
