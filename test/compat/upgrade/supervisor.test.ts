@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
-import { AgentRig } from '../../support/agent/agent-process.js';
+import { AgentRig, type RigOptions } from '../../support/agent/agent-process.js';
 import { launch } from '../../support/agent/launches.js';
 import { WAIT_MS, ending, restarted, written } from '../../support/agent/limited-tasks.js';
 import { isRunning } from '../../support/agent/processes.js';
@@ -12,7 +12,10 @@ const UNTIL_GO = 'until [ -e go ]; do sleep 0.1; done';
 
 describe(`an agent with a task supervisor of ${PREVIOUS}`, function () {
   this.timeout(600_000);
-  const options: { supervisorMain?: string } = {};
+  // With rotation, a task's output goes through the supervisor, which then has a standby shell.
+  const options: Pick<RigOptions, 'options'> & { supervisorMain?: string } = {
+    options: { logs: { maxFileMb: 1, maxFiles: 3 } },
+  };
   let rig: AgentRig;
   let old: number;
 
