@@ -20,7 +20,7 @@ import {
   startWorkloads,
 } from './workloads.js';
 
-const COUNTED = { name: 'counted', command: 'true', instances: 0, restart: { maxRestarts: 1 } };
+const FLAVORED = { name: 'flavored', command: 'true', instances: 0, flavor: 'mint' };
 
 // Each test goes on with the cluster as the one before it left it.
 describe(`services and jobs of ${PREVIOUS}, while it is upgraded to a build with new spec keys`, () => {
@@ -101,19 +101,20 @@ describe(`services and jobs of ${PREVIOUS}, while it is upgraded to a build with
   it('cannot use a new key while one master is old', async () => {
     await upgrade('m2');
     await lead('m2');
-    const [byNew, byOld] = [await applyOne(COUNTED, 'm1'), await applyOne(COUNTED, 'm3')];
-    assert.match(byNew.stderr, /restart\.maxRestarts: needs command level 17 on every master; upgrade m3,/);
-    assert.match(byOld.stderr, /restart\.maxRestarts: needs command level 17 on every master; upgrade/);
-    await assert.rejects(cluster.operator.services.get('counted'), { code: 'UNKNOWN_SERVICE' });
+    const [byNew, byOld] = [await applyOne(FLAVORED, 'm1'), await applyOne(FLAVORED, 'm3')];
+    assert.match(byNew.stderr, /flavor: needs command level \d+ on every master; upgrade m3,/);
+    assert.match(byOld.stderr, /flavor: needs command level \d+ on every master; upgrade/);
+    await assert.rejects(cluster.operator.services.get('flavored'), { code: 'UNKNOWN_SERVICE' });
     await assertNothingChanged();
   });
 
   it('can use it once the last master is new', async () => {
     await upgrade('m3');
     await lead('m3');
-    const { code, stderr } = await applyOne(COUNTED, 'm1');
+    const { code, stderr } = await applyOne(FLAVORED, 'm1');
     assert.equal(code, 0, stderr);
-    assert.equal((await cluster.operator.services.get('counted')).spec!.restart.maxRestarts, 1);
+    const { spec } = await cluster.operator.services.get('flavored');
+    assert.equal((spec as { flavor?: string }).flavor, 'mint');
     await assertNothingChanged();
   });
 

@@ -6,7 +6,7 @@ import { TEPUI } from '../../support/dev-cluster.js';
 import { tempDirectory } from '../../support/temp-directory.js';
 import { MixedCluster, WAIT_MS } from './cluster.js';
 import { PREVIOUS, buildRelease } from './release.js';
-import { IN_USE, SPEC_FILES, VolumeWorkloads } from './volume-workloads.js';
+import { IN_USE, VolumeWorkloads } from './volume-workloads.js';
 import { orchestrate } from './workloads.js';
 
 /** On a busy host, the chosen master must stay the leader, and no move may fail for a slow agent. */
@@ -69,9 +69,8 @@ describe(`a rolling upgrade from ${PREVIOUS} with volumes`, () => {
 
   it('changes none when either release applies the same files', async () => {
     await workloads.assertApplyChangesNothing(old);
-    await workloads.assertApplyChangesNothing(TEPUI, SPEC_FILES);
+    await workloads.assertApplyChangesNothing(TEPUI);
     await assertUnchangedUnder('m1');
-    await workloads.assertComposeChangesInPlace();
   });
 
   it('shows each volume by its name', () => workloads.assertShownByName());

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { agentDirectory } from '../../../lib/agent/common/names.js';
 import { main } from '../../../lib/interfaces/cli/index.js';
 import type { NamedVolume, SpecChange, StoredVolume } from '../../../lib/client/index.js';
 import { systemPorts } from '../../../lib/client/internal/index.js';
@@ -89,6 +90,12 @@ export class VolumeWorkloads {
       (await cluster.operator.services.get('db')).instances.length === 2;
     await eventually(isScaledDown, WAIT_MS, 'db has two instances');
 
+    // A removed agent stays out until the mark that it writes is deleted.
+    const { removalMark } = agentDirectory(cluster.dataDir('a2'));
+    cluster.launchWith('a2', program);
+    await eventually(() => fs.existsSync(removalMark), WAIT_MS, 'a2 learns of its removal');
+    await cluster.endKeepingTasks('a2');
+    fs.rmSync(removalMark);
     await cluster.startAndWait(['a2'], program);
     for (const name of ['queue', 'inbox']) await run(`services move ${name} 0 --to a2 --detach`);
     await this.awaitMoves('stopping');
