@@ -54,8 +54,8 @@ describe('a master and an agent that are two releases apart', function () {
     await cluster.restart('m1', TEPUI);
     const isShown = async (): Promise<boolean> => reason.test(JSON.stringify(await cluster.agent('a1')));
     await eventually(isShown, WAIT_MS, 'the agent is shown with the reason');
-    // The second refusal is delayed, and the agent then warns.
-    await eventually(() => logged('a1', /cannot register.*upgrade it to 0\.6\.0/) > 0, WAIT_MS);
+    // The agent logs each refusal, and the second one is delayed.
+    await eventually(() => logged('a1', reason) >= 2, WAIT_MS);
     assert.equal(logged('m1', new RegExp(`"msg":"the agent ${reason.source}`)), 1);
     assert.ok(logged('a1', reason) <= 4);
     assert.equal((await cluster.agent('a1'))?.state, 'disconnected');
