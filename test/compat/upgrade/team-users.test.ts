@@ -132,7 +132,7 @@ describe(`the teams of ${PREVIOUS} in a rolling upgrade`, () => {
     await assertTeamWorks('a1');
     const file = `/tmp/${path.basename(cluster.dir)}.of-team`;
     await team.run('tmp', { command: `touch ${file} && echo written; exec sleep 600` });
-    const output = async () => (await cluster.admin.taskFiles(team.framework.id!, 'tmp').read('stdout')).data;
+    const output = async () => (await cluster.admin.taskFiles(team.framework.id, 'tmp').read('stdout')).data;
     await eventually(async () => Buffer.from(await output()).includes('written'), TIMEOUT_MS);
     assert.equal(existsSync(file), false);
     const warning = /WARNING +The task supervisor of agent a1 is too old .* `kill -9 \d+`/;

@@ -16,7 +16,14 @@ import { releasedPages } from './pages.js';
 /** A sentence may name a command without the arguments that it needs. */
 const INCOMPLETE =
   /\.(?:missingArgument|optionMissingArgument|missingMandatoryOptionValue|help|helpDisplayed|version)$/;
-const INCLUDED_FILES = ['app/server.py', 'app.env', 'backup.sh', 'staging.env', 'conf/logging.xml', 'nginx.conf.liquid'];
+const INCLUDED_FILES = [
+  'app/server.py',
+  'app.env',
+  'backup.sh',
+  'staging.env',
+  'conf/logging.xml',
+  'nginx.conf.liquid',
+];
 
 /** The arguments of each `tepui` in a line of shell. */
 function invocations(line: string): string[][] {
