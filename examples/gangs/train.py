@@ -40,6 +40,7 @@ args = parser.parse_args()
 # It reads RANK, WORLD_SIZE, MASTER_ADDR and MASTER_PORT.
 dist.init_process_group("gloo")
 rank = dist.get_rank()
+torch.manual_seed(0)
 model = DistributedDataParallel(torch.nn.Linear(2, 1, bias=False))
 optimizer = torch.optim.SGD(model.parameters(), lr=0.05, momentum=0.5)
 
