@@ -38,8 +38,7 @@ export function addUpgradeCheck(program: Command, run: CommandRunner): void {
     .option('--wait <duration>', 'keep checking for this long, such as 5m, until the check passes', (text) =>
       lifetimeFlag('--wait', text),
     )
-    // Accepted for the scripts of 0.6.0, and without effect.
-    .addOption(new Option('--dir <dir>').hideHelp());
+    .addOption(new Option('--dir <dir>', 'without effect; the scripts of 0.6.0 pass it').hideHelp());
   addClientFlags(command).action(asAction(run, usingOperator<Flags, []>(upgradeCheck)));
 }
 

@@ -160,7 +160,7 @@ describe('replica: failures', () => {
     };
     const { path } = group.propose(group.leader!.id);
     await group.until('it ends', () => !victim.alive);
-    group.release = '0.5.1';
+    group.release += '+fixed';
     await group.start(victim.id);
     await group.untilServing();
     await group.untilLevel();
