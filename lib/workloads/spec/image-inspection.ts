@@ -2,8 +2,14 @@
 import { TepuiError } from '../../base/primitives/index.js';
 import type { Spec } from './parse.js';
 
+interface UnreadImage {
+  readonly failure: string;
+  /** Present if the master refused to ask an agent. It would refuse the spec for the same cause. */
+  readonly refusal?: TepuiError;
+}
+
 export type ImageInspection =
-  { readonly paths: readonly string[]; readonly startSeconds: number } | { readonly failure: string };
+  { readonly paths: readonly string[]; readonly startSeconds: number } | UnreadImage;
 
 type ListImageVolumes = (request: { image: string; role: string; user: string; attempt: number }) => Promise<{
   readonly done: boolean;
@@ -33,7 +39,7 @@ export async function inspectImage(
   } catch (error) {
     if (!(error instanceof TepuiError)) throw error;
     if (!['PERMISSION_DENIED', 'INVALID_ARGUMENT'].includes(error.code)) throw error;
-    return { failure: error.message };
+    return { failure: error.message, refusal: error };
   }
 }
 
@@ -41,5 +47,10 @@ export function unreadImageText(name: string, failure: string): string {
   return `${name}: cannot read the image's VOLUME lines: ${failure}`;
 }
 
-export const UNREAD_IMAGE_REMEDY: string =
-  'Without them its data could be lost, so try again when an agent can read the image. If the image has no VOLUME, or the file mounts each, write `x-tepui: {stateful: false}` instead';
+/** Returns the error for a workload that cannot be applied without its image's VOLUME paths. */
+export function unreadImageError(name: string, { failure, refusal }: UnreadImage): TepuiError {
+  if (refusal !== undefined) return new TepuiError(refusal.code, `${name}: ${failure}`);
+  const remedy =
+    'Without them its data could be lost, so try again when an agent can read the image. If the image has no VOLUME, or the file mounts each, write `x-tepui: {stateful: false}` instead';
+  return new TepuiError('USAGE', `${unreadImageText(name, failure)}. ${remedy}`);
+}

@@ -5,12 +5,7 @@ export { canonicalJson, instanceHash } from './canonical.js';
 export type { HealthCheck, ReadinessCheck } from './checks.js';
 export type { ContainerSpec } from './container.js';
 export { MOST_RANKS, type GangSpec } from './gang.js';
-export {
-  UNREAD_IMAGE_REMEDY,
-  inspectImage,
-  unreadImageText,
-  type ImageInspection,
-} from './image-inspection.js';
+export { inspectImage, unreadImageError, unreadImageText, type ImageInspection } from './image-inspection.js';
 export type { JobInput, JobSpec } from './job.js';
 export { launchProblems } from './launch.js';
 export { keepsAddresses, onChangeOf } from './lookup-rules.js';

@@ -65,6 +65,17 @@ describe('a Compose project on a cluster with auth', () => {
     assert.deepEqual([(await cluster.admin.services.list()).items, await secrets()], [[], []]);
   });
 
+  it('names the missing right, and not the agents, to a team that may not run the image', async () => {
+    await cluster.put({
+      name: 'plain',
+      rules: [{ actions: ['service.*', 'task.launch'], roles: ['plain'] }],
+    });
+    const file = 'name: plain\nservices: {web: {image: app, user: nobody}}';
+    const { stderr } = await run('apply', await cluster.token('pat', ['plain']), file, '');
+    assert.match(stderr, /plain\/web: pat has no policy that allows task.launch.*PERMISSION_DENIED/);
+    assert.doesNotMatch(stderr, /VOLUME/);
+  });
+
   it('needs no agent for an unchanged image, unless the service gives up a mount or its replicas', async () => {
     const admin = cluster.bootstrap.token;
     const file = (keys: string): string => `name: known\nservices: {db: {${keys}}}`;

@@ -4,10 +4,9 @@ import type { Caller, Handlers } from '../../../protocol/net/index.js';
 import type { OrchestratorMethods, VolumesMethods, api } from '../../../protocol/wire/index.js';
 import {
   KEEPS_IMAGE_VOLUMES,
-  UNREAD_IMAGE_REMEDY,
   decodeSpec,
   inspectImage,
-  unreadImageText,
+  unreadImageError,
   type Spec,
 } from '../../../workloads/spec/index.js';
 import type { ImageAnswers } from '../../../workloads/spec-files/text/index.js';
@@ -30,11 +29,7 @@ export async function readImages(
       async (request) => (await sources.listImageVolumes(request, caller)) as api.ImageVolumes,
     );
     if ('failure' in found)
-      return {
-        line: 0,
-        message: `${unreadImageText(spec.name, found.failure)}. ${UNREAD_IMAGE_REMEDY}`,
-        warning: false,
-      };
+      return { line: 0, message: unreadImageError(spec.name, found).message, warning: false };
     imageVolumes[spec.name] = found.paths;
     imageStartSeconds[spec.name] = found.startSeconds;
     const running = found.paths.length === 0 ? undefined : await findRunningSpec(sources, spec.name, caller);

@@ -4,9 +4,9 @@ import { TepuiError, isPathWithin } from '../../../base/primitives/index.js';
 import type { Operator } from '../../../client/index.js';
 import {
   KEEPS_IMAGE_VOLUMES,
-  UNREAD_IMAGE_REMEDY,
   inspectImage,
   stopsBeforeSuccessor,
+  unreadImageError,
   unreadImageText,
   writesSharedVolume,
   type ImageInspection,
@@ -65,10 +65,13 @@ export async function findImageVolumes(
     const found = await inspections.get(key);
     if (found !== undefined && 'failure' in found) {
       await refuseMissingImage(run, spec, found.failure);
-      const fault = unreadImageText(name, found.failure);
       const isRefused = project.needs.imageVolumes.includes(name) && !hasKnownVolumes(run, spec);
-      if (isRefused && run.performs) throw new TepuiError('USAGE', `${fault}. ${UNREAD_IMAGE_REMEDY}`);
-      notes.push(isRefused ? `${fault}. ${UNREAD_IMAGE_REMEDY}` : fault);
+      if (isRefused && run.performs) throw unreadImageError(name, found);
+      notes.push(
+        isRefused && found.refusal === undefined
+          ? unreadImageError(name, found).message
+          : unreadImageText(name, found.failure),
+      );
     }
     imageVolumes[name] =
       found !== undefined && 'paths' in found ? found.paths : await keptPaths(operator, spec);
