@@ -5,7 +5,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { parse, stringify } from 'yaml';
 import { authService } from '../../../lib/protocol/wire/index.js';
-import { tempDirectory } from '../../support/temp-directory.js';
+import { sharedDirectory } from '../../support/temp-directory.js';
 import { GuardedCluster } from '../protection/cluster.js';
 
 const EXAMPLE = 'examples/services/job-service';
@@ -14,7 +14,7 @@ const MAX_RUNNING = 4;
 
 describe('the example of a job service', function () {
   this.timeout(200_000);
-  const directory = tempDirectory();
+  const directory = sharedDirectory();
   const at = (name: string): string => path.join(directory.path, name);
   const starts = (): string[] => fs.readFileSync(at('starts'), 'utf8').split('\n').filter(Boolean);
   let cluster: GuardedCluster;
