@@ -35,7 +35,7 @@ export function findExcess(giver: Permissions, wanted: Permissions): string | nu
 }
 
 function coversRule(action: Action, own: Side, wanted: Side): boolean {
-  for (const limit of ['exceptPackages', 'checksReaders'] as const)
+  for (const limit of ['exceptPackages', 'checksReaders', 'exceptTeamRoles'] as const)
     if (own.rule[limit] === true && wanted.rule[limit] !== true) return false;
   if (RUNS_CODE.includes(action) && wanted.rule.privileged === true && own.rule.privileged !== true)
     return false;

@@ -34,3 +34,10 @@ export function hostUserHint(permissions: Permissions, action: Action, target: T
     ? remedy
     : `${remedy}. Or name the user \`nobody\`, which stands for your team's own user`;
 }
+
+/** Returns a hint for a caller who was refused only because the role is another team's, and otherwise null. */
+export function teamRoleHint(permissions: Permissions, action: Action, target: Target): string | null {
+  const role = target.teamRoles?.find((one) => !permissions.allows(action, { ...target, role: one }));
+  if (role === undefined || !permissions.allows(action, { ...target, teamRoles: [] })) return null;
+  return `the policy framework leaves out the role ${JSON.stringify(role)}, which another policy gives to a team. Use another role, or ask for a rule that allows task.launch in it`;
+}

@@ -11,8 +11,15 @@ export type {
   Credentials,
 } from './module-types.js';
 export { findExcess } from './delegation.js';
-export { Permissions, RULE_KEYS, RUNS_CODE, mixesImagesAndHost, type AuthorizationRule } from './rules.js';
-export { hostUserHint, rootInImagesHint } from './hints.js';
+export {
+  Permissions,
+  RULE_KEYS,
+  RUNS_CODE,
+  mixesImagesAndHost,
+  namesLaunchRole,
+  type AuthorizationRule,
+} from './rules.js';
+export { hostUserHint, rootInImagesHint, teamRoleHint } from './hints.js';
 export { describeTarget, type ApiIdentity, type Target } from './target.js';
 export { TOKEN_DIGEST, matchesHash, hashSecret, newToken, tokenIdOf } from './tokens.js';
 export { checkPrincipalName, describeFault, policyFault } from './validate.js';

@@ -45,10 +45,12 @@ export const BUILT_IN_POLICIES: readonly Policy[] = [
   },
   {
     name: 'framework',
-    description: "Run frameworks in any role, as the caller's own Unix user, and see only their tasks.",
+    description:
+      "Run frameworks in any role but other teams', as the caller's own Unix user, and see only their tasks.",
     rules: [
-      { actions: ['framework'], owners: [SELF] },
-      { actions: ['task.launch', 'reservation.create', 'volume.create', 'agent.read', 'role.read'] },
+      { actions: ['framework'], owners: [SELF], exceptTeamRoles: true },
+      { actions: ['reservation.create', 'volume.create'], exceptTeamRoles: true },
+      { actions: ['task.launch', 'agent.read', 'role.read'] },
     ],
   },
   {

@@ -54,6 +54,8 @@ export interface AuthorizationRule {
    * Only built-in policies have this key.
    */
   readonly checksReaders?: boolean;
+  /** If true, the rule does not match the roles in `Target.teamRoles`. Only built-in policies have this key. */
+  readonly exceptTeamRoles?: boolean;
 }
 
 export const RULE_KEYS = {
@@ -128,6 +130,15 @@ export function allowsOnlyImages({ rootInImages, users = [] }: AuthorizationRule
 export function mixesImagesAndHost(rules: readonly AuthorizationRule[]): boolean {
   const running = rules.filter((rule) => actionsOf(rule).some((action) => RUNS_CODE.includes(action)));
   return running.some((rule) => rule.rootInImages === true) && !running.every(allowsOnlyImages);
+}
+
+/** Returns whether a rule allows launching in the role by its name or a prefix, rather than as one of all roles. */
+export function namesLaunchRole(rules: readonly AuthorizationRule[], role: string): boolean {
+  return rules.some(
+    (rule) =>
+      isListed(rule.roles ?? [], (item) => item !== '*' && matchesPattern(item, role)) &&
+      actionsOf(rule).includes('task.launch'),
+  );
 }
 
 /** Returns the actions that an action name, a pattern or the name of a set stands for. */
@@ -255,6 +266,7 @@ export class Permissions {
   private covers(rule: AuthorizationRule, action: Action, target: Target, role: string | undefined): boolean {
     if (rule.exceptPackages === true && target.ofPackage === true) return false;
     if (rule.checksReaders === true && target.anyReader === true) return false;
+    if (rule.exceptTeamRoles === true && target.teamRoles?.includes(role!) === true) return false;
     if (target.heldByOtherTeam === true && !this.reachesOtherTeam(rule, action, target)) return false;
     if (target.path !== undefined && this.isKeptFromSchedulers(rule, action, target.path)) return false;
     const allowsAnyUser =

@@ -33,6 +33,8 @@ export interface Target {
    * matches it, unless the caller may export every volume.
    */
   readonly heldByOtherTeam?: boolean;
+  /** Those of the roles that the caller would newly enter, and that policies give to other teams. */
+  readonly teamRoles?: readonly string[];
   /** The name of a service or job. */
   readonly name?: string;
   readonly secret?: string;

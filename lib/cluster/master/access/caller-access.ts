@@ -9,6 +9,7 @@ import {
   isAdminOnly,
   knowsTarget,
   rootInImagesHint,
+  teamRoleHint,
   type Access,
   type Action,
   type ApiIdentity,
@@ -255,7 +256,9 @@ export class CallerAccess implements Access {
         : permissions &&
           target &&
           !isHidden &&
-          (rootInImagesHint(permissions, action, target) ?? hostUserHint(permissions, action, target));
+          (teamRoleHint(permissions, action, target) ??
+            rootInImagesHint(permissions, action, target) ??
+            hostUserHint(permissions, action, target));
     // Policies seldom name this action, and a client asks for it before its first write.
     const wanted =
       action === 'session.open' ? 'tree.write or framework.call, which include session.open' : action;

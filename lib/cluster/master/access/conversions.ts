@@ -15,6 +15,7 @@ import type { StateMachine } from '../../../consensus/state/index.js';
 import { asTeamMember } from './caller-access.js';
 import { requireReserver } from './owner-records.js';
 import { ResourceOwners, namedPrincipal, reservesForRole } from './resource-owners.js';
+import { otherTeamsRoles } from './team-roles.js';
 
 export type ConversionKind =
   'RESERVE' | 'RESERVE_AGAIN' | 'UNRESERVE' | 'CREATE' | 'DESTROY' | 'GROW_VOLUME' | 'SHRINK_VOLUME';
@@ -127,7 +128,8 @@ function reserved(replica: Replica, access: Access, resources: Resources, fromLe
     const stack = resource.traits?.reservations ?? [];
     const added = stack.slice(fromLevel).map((reservation) => {
       const { type, role, principal } = reservation;
-      access.check('reservation.create', { role });
+      const teamRoles = otherTeamsRoles(replica.stateMachine, access, [role]);
+      access.check('reservation.create', { role, teamRoles });
       checkNamedPrincipal(access, principal);
       if (type === 'STATIC') return reservation;
       requireReserver(replica, access, role);
@@ -141,7 +143,8 @@ function reserved(replica: Replica, access: Access, resources: Resources, fromLe
 function created(replica: Replica, access: Access, volume: ParsedResource): ParsedResource {
   const [role, owner] = [reservedRole(volume)!, namedPrincipal(volume)];
   checkNamedPrincipal(access, owner);
-  access.check('volume.create', { id: volumeId(volume)!, role, owner, requested: true });
+  const teamRoles = otherTeamsRoles(replica.stateMachine, access, [role]);
+  access.check('volume.create', { id: volumeId(volume)!, role, teamRoles, owner, requested: true });
   requireReserver(replica, access, role);
   return withPrincipal(volume, owner || requiredPrincipal(access, role));
 }

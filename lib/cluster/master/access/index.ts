@@ -49,6 +49,7 @@ export { keepRevokedTokens } from './restored-tokens.js';
 export { checkAgentClient } from './agent-clients.js';
 export { TreeGuard, type TreeAction, type TreeCaller } from './tree-guard.js';
 export { callOf, teamsOf } from './caller-access.js';
+export { otherTeamsRoles } from './team-roles.js';
 export { keepUids } from './uids.js';
 export { storedIdentity } from './stored-identity.js';
 export {

@@ -33,6 +33,7 @@ import { checkNamedPrincipal } from '../access/conversions.js';
 import { checkInRoles } from '../access/framework-roles.js';
 import { rightsOf, runsInImage, staysInImage } from '../access/launch-rights.js';
 import { frameworkTarget, seesFramework, unknownFramework } from '../access/targets.js';
+import { otherTeamsRoles } from '../access/team-roles.js';
 import { frameworkInfoOf } from '../mesos/index.js';
 import type { ContentCheck } from './authorize-content.js';
 import type { AcceptStep } from './step.js';
@@ -99,6 +100,7 @@ export function checkFacts(stateMachine: StateMachine, access: Access, facts: Fr
     framework: name,
     owner: principal,
     role: roles,
+    teamRoles: otherTeamsRoles(stateMachine, access, roles),
     requested: true,
   });
   const before = stateMachine.frameworks.get(frameworkId);

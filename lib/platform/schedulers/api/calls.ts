@@ -125,7 +125,7 @@ function* prepareAll(
     try {
       if (step.watch === undefined && !mayChange) checkScheduler(caller.access, 'framework.call', head);
       mayChange ||= step.watch === undefined;
-      checkStep(caller, head, source, step);
+      checkStep(context, caller, head, source, step);
       prepared.push(
         step.watch === undefined
           ? withBareSpec(withTransaction(context, caller, step, derived))
@@ -143,6 +143,7 @@ function* prepareAll(
 }
 
 function checkStep(
+  { replica }: ApiContext,
   { access }: Caller,
   head: SchedulerHead,
   source: CallSource,
@@ -160,7 +161,7 @@ function checkStep(
   if (activate !== undefined) {
     if (source.settings === undefined)
       throw new TepuiError('INVALID_ARGUMENT', 'a replica must open with settings');
-    checkSettingsAllowed(access, { ...head, settings: source.settings });
+    checkSettingsAllowed(replica.stateMachine, access, { ...head, settings: source.settings });
   } else if (submit?.spec !== undefined) checkSpec(submit.spec);
   else if (finish === undefined) checkId(taskIdOf(step));
 }

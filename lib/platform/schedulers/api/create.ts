@@ -1,11 +1,12 @@
 // Creates a scheduler: its main record (head) and its znodes.
 import { TepuiError, randomHex, type Random } from '../../../base/primitives/index.js';
+import { otherTeamsRoles } from '../../../cluster/master/index.js';
 import { historyStart, type PlainCommand, type StateMachine } from '../../../consensus/state/index.js';
 import { schedulerPathOf, teamSchedulerPathOf, type Access } from '../../../protocol/auth/index.js';
 import type { api } from '../../../protocol/wire/index.js';
 import { SCHEDULERS_PER_OWNER, readZnodeScheduler } from '../compat/stored.js';
 import { creatingTeam, headAt, schedulerTarget } from '../directory.js';
-import { ID_RANDOM_BYTES, headKey, headWrite, newHead, type SchedulerHead } from '../records.js';
+import { ID_RANDOM_BYTES, headById, headKey, headWrite, newHead, type SchedulerHead } from '../records.js';
 import { masterTransaction, createZnodeOp, withZnodes } from '../znodes.js';
 
 /** Returns the main record (head) for a new scheduler. Throws unless the caller may run a framework with its settings. */
@@ -27,13 +28,16 @@ export function freshHead(
     history_start: historyStart(state),
     salt: randomHex(random, 16),
   });
-  checkSettingsAllowed(access, head);
+  checkSettingsAllowed(state, access, head);
   return head;
 }
 
-export function checkSettingsAllowed(access: Access, head: SchedulerHead): void {
+export function checkSettingsAllowed(state: StateMachine, access: Access, head: SchedulerHead): void {
+  const held = headById(state, head.id)?.settings.roles ?? [];
+  const added = head.settings.roles.filter((role) => !held.includes(role));
+  const teamRoles = otherTeamsRoles(state, access, added);
   try {
-    access.check('framework.call', { ...schedulerTarget(access, head), requested: true });
+    access.check('framework.call', { ...schedulerTarget(access, head), teamRoles, requested: true });
   } catch (error) {
     if (!(error instanceof TepuiError) || head.settings.roles.join() !== '*') throw error;
     const hint = 'if your policy allows only some roles, name one with the option roles, or with --role';

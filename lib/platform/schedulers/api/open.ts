@@ -75,7 +75,7 @@ export function openScheduler(
     }
     if (isGone) throw new TepuiError('OVERLOADED', `an earlier scheduler ${name} is still being removed`);
     if (head !== null) {
-      if (isReplica && settings !== undefined) checkSettingsAllowed(access, { ...head, settings });
+      if (isReplica && settings !== undefined) checkSettingsAllowed(state, access, { ...head, settings });
       return requireScheduler(state, access, { name, id: head.id });
     }
     if (!isReplica || settings === undefined) throw missingScheduler(state, access, named);

@@ -69,6 +69,7 @@ describe('the reservations and volumes of teams', function () {
       { name: 'shop', team: 'shop', rules },
       { name: 'bank', team: 'bank', rules },
       { name: 'farm', team: 'farm', rules: [{ actions: ['agent.read'] }] },
+      { name: 'guest', rules: [{ actions: ['task.launch'], roles: ['shared*'] }] },
       { name: 'heir', rules: [{ actions: ['volume.update'], owners: ['alice'] }] },
       { name: 'big', rules: [{ actions: ['role.reserve'], roles: ['big'] }] },
     );
@@ -76,10 +77,10 @@ describe('the reservations and volumes of teams', function () {
       alice: ['shop'],
       bob: ['shop'],
       mallory: ['bank'],
-      solo: ['framework'],
+      solo: ['framework', 'guest'],
       fay: ['framework', 'farm'],
       fred: ['framework', 'farm'],
-      heir: ['framework', 'heir'],
+      heir: ['framework', 'heir', 'guest'],
       big: ['framework', 'big'],
     };
     for (const [who, names] of Object.entries(policies)) tokens[who] = await cluster.token(who, names);
