@@ -61,3 +61,4 @@ export {
 } from './task-tokens.js';
 export { resourceTarget } from './conversions.js';
 export { ResourceOwners, namedPrincipal } from './resource-owners.js';
+export { teamReservationsOn, type TeamReservation } from './team-reservations.js';

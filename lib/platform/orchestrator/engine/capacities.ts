@@ -1,7 +1,6 @@
 import { describeAccess, isEmptyAccess, missingAccess } from '../../../base/primitives/index.js';
 import type { HostCapacity } from '../../../client/placement/index.js';
 import {
-  isSubrole,
   quantityOf,
   reservedRole,
   type AgentCapacity,
@@ -12,6 +11,7 @@ import {
 } from '../../../base/resources/index.js';
 import type { Want } from './core.js';
 import type { EnginePorts } from './ports.js';
+import { isInScope, type ReservationScope } from './scope.js';
 import { whyNoCopies, type EngineAgent } from './world.js';
 
 /** The key of the label on each reservation for a stateful instance or a volume. Ordinary tasks are not placed on these. */
@@ -87,8 +87,8 @@ export class Pool implements HostCapacity {
     this.isUniform = open.every((one) => reservedRole(one) === null);
   }
 
-  free(role: string): Resources {
-    return usableBy(role, this.left);
+  free(scope: ReservationScope): Resources {
+    return usableBy(scope, this.left);
   }
 }
 
@@ -96,15 +96,13 @@ export function placerFacts({ id, hostname, attributes, region, zone }: EngineAg
   return { id, hostname, attributes, region: region || undefined, zone: zone || undefined };
 }
 
-/** Returns the unreserved resources and those reserved for the role or an ancestor, without volumes and instances' reservations. */
-export function usableBy(role: string, resources: Resources): Resources {
-  return resources.filter((resource) => isUsableBy(role, resource));
+/** Returns the unreserved resources and the reserved ones in the scope, without volumes and instances' reservations. */
+export function usableBy(scope: ReservationScope, resources: Resources): Resources {
+  return resources.filter((resource) => isUsableBy(scope, resource));
 }
 
-export function isUsableBy(role: string, resource: ParsedResource): boolean {
-  if (resource.traits === null) return true;
-  const reserved = reservedRole(resource);
-  return isOrdinary(resource) && (reserved === null || reserved === role || isSubrole(role, reserved));
+export function isUsableBy(scope: ReservationScope, resource: ParsedResource): boolean {
+  return resource.traits === null || (isOrdinary(resource) && isInScope(scope, resource));
 }
 
 /** Returns why the agent lacks a feature that the request needs, such as the cluster network or host access, or null. */

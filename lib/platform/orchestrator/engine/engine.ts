@@ -81,13 +81,13 @@ export class Engine {
   changed(changes: Changes): void {
     // Read the clock first, since the times in these changes may be from after a step of the wall clock.
     if (this.isConnected) this.world.stopwatch.read(this.ports.clock);
-    // Report these changes to the planner, since the allocator does not track network membership, silence or `copyHost`.
+    // Report these changes to the planner, since the allocator does not track network membership, silence, `copyHost` or teams.
     for (const [id, agent] of changes.agents) {
       const before = this.world.agent(id);
       if (
         !isDeepStrictEqual(
-          [agent?.network, agent?.silence, agent?.copyHost],
-          [before?.network, before?.silence, before?.copyHost],
+          [agent?.network, agent?.silence, agent?.copyHost, agent?.teamReservations],
+          [before?.network, before?.silence, before?.copyHost, before?.teamReservations],
         )
       )
         this.planner.agentChanged(id);

@@ -32,6 +32,7 @@ import { splitOwner, type Owner } from './records.js';
 import { agentRefusals } from './refusals.js';
 import { KEPT_FOR_PRIORITY, Pool, whyUnsuitable } from './capacities.js';
 import type { RoundCluster, OwnerDemand } from './round.js';
+import { scopeOf, type ReservationScope } from './scope.js';
 import { RoleTurns } from './turns.js';
 import type { RecordClaim, TaskFacts, World } from './world.js';
 
@@ -74,6 +75,7 @@ export interface WantRequest extends ExtendedPlacementRequest {
   readonly owner: Owner;
   readonly want: Want;
   readonly role: string;
+  readonly scope: ReservationScope;
   /** How many waiting tasks to report: 1, except that a service's or job's last tried request also counts the untried ones. */
   readonly count: number;
 }
@@ -179,10 +181,10 @@ export class PlacementRound {
         const isQuotaKept = binding?.barsQuota(role, turns.allowances(role)) === true;
         beyondQuota = this.quotaTest(request) ?? (isQuotaKept ? () => QUOTA_KEPT : null);
         barrier = wide;
-        let choice = placer.place({ ...request, role: sourceRole(request) });
+        let choice = placer.place({ ...request, role: sourceScope(request) });
         barrier = binding;
         if (choice.bin === undefined && wide !== null && wide.met.size > 0)
-          choice = placer.place({ ...request, role: sourceRole(request) });
+          choice = placer.place({ ...request, role: sourceScope(request) });
         if (choice.bin !== undefined) {
           const { id } = choice.bin.agent;
           this.assign(request, this.pool(id)!, choice.ports);
@@ -199,7 +201,7 @@ export class PlacementRound {
           [beyondQuota, barrier] = [test, binding];
           return agentRefusals(
             placer,
-            { ...request, role: sourceRole(request) },
+            { ...request, role: sourceScope(request) },
             hosts.keys(),
             choice.reasons,
             (agentId) => this.kindOfRule(request, agentId, test),
@@ -235,7 +237,7 @@ export class PlacementRound {
 
   private assign(request: WantRequest, pool: Pool, ports: readonly number[]): void {
     const { owner, want, role } = request;
-    const drawn = resourceTaker(pool.free(sourceRole(request)))(
+    const drawn = resourceTaker(pool.free(sourceScope(request)))(
       add(scalarsOf(request), portResources(ports)),
     );
     const resources = add(drawn, want.reserved ?? []);
@@ -296,7 +298,7 @@ export class PlacementRound {
     if (anywhere === null) return null;
     this.meetsQuota = true;
     return (pool) => {
-      const free = pool.free(sourceRole(request));
+      const free = pool.free(sourceScope(request));
       // The agent lacks resources anyway, so let the placer report those instead of quota.
       if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
       return pool.isUniform ? anywhere : shortage(resourceTaker(free)(wanted));
@@ -308,7 +310,7 @@ export class PlacementRound {
    * name an agent, and then the services or jobs with fewer tasks.
    */
   private requestsOf(demands: readonly OwnerDemand[]): WantRequest[] {
-    const { suspects, seed } = this.cluster;
+    const { world, suspects, seed } = this.cluster;
     const ranked: { readonly request: WantRequest; readonly ranks: readonly number[] }[] = [];
     const neighbours = new Set<string>();
     const isAmple = this.isAmple(demands);
@@ -324,9 +326,11 @@ export class PlacementRound {
         ({ request }, i) => i < PER_ROUND.grantsOfOwner || request.agentId !== undefined,
       );
       let first: Want | undefined;
+      const scopes = new Map<string, ReservationScope>();
       for (const [i, want] of tried.entries()) {
         if (first === undefined || !areAlike(first, want)) first = want;
-        const { priority = 0, agentId, affinities = [], strategy } = want.request;
+        const { role, priority = 0, agentId, affinities = [], strategy } = want.request;
+        if (!scopes.has(role)) scopes.set(role, scopeOf(world, owner, role));
         for (const one of affinities) if ('group' in one) neighbours.add(one.group);
         const spreadGroup = want.hash === undefined ? owner : `${owner} ${want.hash}`;
         // Keep `...want.request` last. With it first, V8 in Node 20 would give each request its own hidden class, which is slow.
@@ -340,6 +344,7 @@ export class PlacementRound {
           alike: tried.length > 1 && agentId === undefined ? first : undefined,
           owner,
           want,
+          scope: scopes.get(role)!,
           ...want.request,
         };
         const turn = isAmple ? Math.floor((tasks + i) / TASKS_PER_TURN) : tasks + i;
@@ -420,9 +425,9 @@ function failureKey(request: WantRequest): string {
   return `${reserved === undefined}${ofHost}${clusterNetwork}${queuedMs}${placementKey(request)}`;
 }
 
-/** Returns the role whose reservations the request may use, or `*` (none) if it uses or makes a reservation of its own. */
-export function sourceRole({ want, role }: WantRequest): string {
-  return want.reserved === undefined ? role : '*';
+/** Returns the scope whose reservations the request may use, or `*` (none) if it uses or makes a reservation of its own. */
+export function sourceScope({ want, scope }: WantRequest): ReservationScope {
+  return want.reserved === undefined ? scope : '*';
 }
 
 export function liveTasks(world: World, { taskIds = [] }: RecordClaim): TaskFacts[] {

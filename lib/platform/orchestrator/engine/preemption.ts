@@ -15,9 +15,10 @@ import { footprintOf, scalarsOf } from './amounts.js';
 import type { Desired } from './core.js';
 import { KEPT, type KeepBarrier } from './gangs/keeps.js';
 import { unitKey, victimRank } from './gangs/tenants.js';
-import { liveTasks, sourceRole, type PlacementRound, type UnmetWant } from './placement.js';
+import { liveTasks, sourceScope, type PlacementRound, type UnmetWant } from './placement.js';
 import { ownerOfKey, type Owner } from './records.js';
 import { placerFacts, usableBy } from './capacities.js';
+import type { ReservationScope } from './scope.js';
 import { takesTasks, type RecordClaim, type Mirror, type StoredRecord, type TaskFacts } from './world.js';
 
 interface Tenant {
@@ -54,7 +55,7 @@ export function findVictims(world: Mirror, placement: PlacementRound): UnmetWant
   // Group the requests that see the same free resources and the same possible victims, so that each group needs one placer.
   const batches = new Map<string, UnmetWant[]>();
   for (const one of placement.unmet) {
-    const key = `${one.request.role} ${sourceRole(one.request)} ${isAtLimit(placement, one)}`;
+    const key = `${one.request.role} ${sourceScope(one.request)} ${isAtLimit(placement, one)}`;
     appendAt(batches, key, one);
   }
   return [...batches.values()].flatMap((batch) => freeCapacityFor(world, placement, tenants, batch));
@@ -76,7 +77,7 @@ function freeCapacityFor(
   batch: UnmetWant[],
 ): UnmetWant[] {
   const { role } = batch[0]!.request;
-  const source = sourceRole(batch[0]!.request);
+  const source = sourceScope(batch[0]!.request);
   const allowances = placement.turns.allowances(role);
   // If the role is at its quota limit, consider only its own tasks, since it gains nothing from the end of another role's.
   const tenants = isAtLimit(placement, batch[0]!) ? all.filter(({ tasks }) => tasks[0]!.role === role) : all;
@@ -163,14 +164,14 @@ function tenantsBelow(world: Mirror, priority: number): Tenant[] {
     .sort((a, b) => (a.record.key < b.record.key ? -1 : 1));
 }
 
-function asVictim(world: Mirror, { record, tasks, unit }: Tenant, role: string): Victim {
+function asVictim(world: Mirror, { record, tasks, unit }: Tenant, scope: ReservationScope): Victim {
   const held = tasks.reduce<Resources>((sum, { resources }) => add(sum, resources), []);
   return {
     id: tasks[0]!.id,
     unit,
     group: victimGroup(ownerOfKey(record.key)),
     agent: placerFacts(world.agent(tasks[0]!.agentId)!),
-    ...footprintOf(usableBy(role, held)),
+    ...footprintOf(usableBy(scope, held)),
     priority: unit.givesWay ? GIVING_WAY : victimRank(unit.priority, unit.isGang ? unit.taskIds.length : 1),
     stopping: unit.stopping,
   };

@@ -1,6 +1,7 @@
 // The copy of the replicated state that steps and the API read: the orchestrator's records and tasks, and the agents.
 import { index, unindex, type ErrorCode, type HostAccess } from '../../../base/primitives/index.js';
 import type { AgentCapacity, Resources } from '../../../base/resources/index.js';
+import type { TeamReservation } from '../../../cluster/master/index.js';
 import { acmeSecrets, secretReferences, type Spec } from '../../../workloads/spec/index.js';
 import type { AgentSilence, api, mesos } from '../../../protocol/wire/index.js';
 import { Balancers } from './balancers.js';
@@ -75,6 +76,8 @@ export interface EngineAgent {
   readonly zone: string;
   /** All of the agent's resources, including reservations and volumes. */
   readonly resources: Resources;
+  /** The reservations among `resources` that belong to a team. Absent if there are none. */
+  readonly teamReservations?: readonly TeamReservation[];
   readonly status: 'connected' | 'disconnected' | 'unreachable';
   readonly mode: 'active' | 'deactivated' | 'draining';
   /** Set from the agent's announcement that its host shuts down until the agent is back. `mode` is `draining` meanwhile. */
@@ -91,6 +94,11 @@ export interface EngineAgent {
   readonly silence?: AgentSilence;
   /** Whether the agent can hold copies of volumes. Absent until the agent has reported that. */
   readonly copyHost?: api.CopyHost;
+}
+
+/** Returns a key, on one line, that is equal for all reservations of one principal in one role. */
+export function reserverKey({ role, principal }: { role: string; principal: string | null }): string {
+  return JSON.stringify([role, principal]);
 }
 
 /** Whether the agent stopped the task without a kill request, because the host shut down. */
@@ -194,6 +202,8 @@ export interface World {
   task(id: string): TaskFacts | null;
   agent(id: string): EngineAgent | null;
   agents(): EngineAgent[];
+  /** Returns the `teamReservations` of all agents, without duplicates. */
+  teamReservations(): readonly TeamReservation[];
   /** Returns the keys of the records whose `agentId` is this agent. */
   keysOn(agentId: string): string[];
   /** Returns the latest usage of a task, or of a pod by its executor id. Null unless a step asked to measure its agent. */
@@ -227,6 +237,7 @@ export class Mirror implements World {
   /** The ids of the live tasks that are expected to end: those that belong to a job or are being killed. */
   private readonly leaving: Set<string> = new Set();
   private readonly secrets: Map<string, number> = new Map();
+  private reservations: TeamReservation[] | null = null;
   readonly deliveries: Map<string, DeliveryOutcome> = new Map();
   readonly balancers: Balancers = new Balancers();
   /** By id of a preempted task, who preempted it, as in `a job of priority 90`. */
@@ -256,6 +267,7 @@ export class Mirror implements World {
       for (const key of this.claims.get(id) ?? []) changed.add(ownerOfKey(key));
     }
     for (const [id, facts] of agents) {
+      if (facts?.teamReservations ?? this.agent(id)?.teamReservations) this.reservations = null;
       if (facts === null) this.agentFacts.delete(id);
       else this.agentFacts.set(id, facts);
       for (const key of this.residents.get(id) ?? []) changed.add(ownerOfKey(key));
@@ -308,6 +320,12 @@ export class Mirror implements World {
 
   agents(): EngineAgent[] {
     return [...this.agentFacts.values()];
+  }
+
+  teamReservations(): readonly TeamReservation[] {
+    if (this.reservations !== null) return this.reservations;
+    const all = this.agents().flatMap((agent) => agent.teamReservations ?? []);
+    return (this.reservations = [...new Map(all.map((one) => [reserverKey(one), one])).values()]);
   }
 
   keysOn(agentId: string): string[] {

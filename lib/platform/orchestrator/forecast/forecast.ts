@@ -142,15 +142,13 @@ export class Forecast {
   }
 
   private place(workload: ForecastWorkload, exceptAgentId?: string): ReturnType<Placer['place']> {
-    const { request, kind } = workload;
+    const { request, kind, scope = request.role } = workload;
     const [group, apart] = [groupOf(workload), kind === 'service' && request.strategy !== 'binpack'];
     const id = `${group} ${this.residents.size}`;
-    const choice = this.placer.place({ id, group, apart, exceptAgentId, ...request });
+    const choice = this.placer.place({ id, group, apart, exceptAgentId, ...request, role: scope });
     if (choice.bin === undefined) return choice;
     const pool = this.pools.get(choice.bin.agent.id)!;
-    const drawn = resourceTaker(pool.free(request.role))(
-      add(scalarsOf(request), portResources(choice.ports)),
-    );
+    const drawn = resourceTaker(pool.free(scope))(add(scalarsOf(request), portResources(choice.ports)));
     this.assign(request.role, pool, drawn);
     this.residents.add({ workload, agentId: pool.facts.id });
     this.newest.set(group, pool.facts.id);
@@ -179,7 +177,7 @@ export class Forecast {
   }
 
   private ruledOut(workload: ForecastWorkload, pool: Pool): string | null {
-    const { request, imageHolders, networkOf } = workload;
+    const { request, imageHolders, networkOf, scope = request.role } = workload;
     const reason = pool.closed ?? whyUnsuitable(request, pool.facts);
     if (reason !== null) return reason;
     if (networkOf !== undefined && this.newest.get(ownerOf('service', networkOf)) !== pool.facts.id)
@@ -187,7 +185,7 @@ export class Forecast {
     const quotas = this.quotasOf(request.role);
     const lacksImage = this.loss.withoutRegistry.has(workload) && !imageHolders.includes(pool.facts.id);
     if (quotas.length === 0 && !lacksImage) return null;
-    const [free, wanted] = [pool.free(request.role), scalarsOf(request)];
+    const [free, wanted] = [pool.free(scope), scalarsOf(request)];
     // The agent lacks resources anyway, so let the placer report those.
     if (wanted.some(({ name }) => quantityOf(free, name) < quantityOf(wanted, name))) return null;
     if (this.exceedsQuota(request.role, resourceTaker(free)(wanted))) return OVER_QUOTA;

@@ -16,7 +16,7 @@ export interface QuotaSpace {
 /** What the services that use a copy set (a group of replicated volumes) lack on each agent that they could go to, best first. */
 export interface CapacityDemand {
   readonly role: string;
-  /** The role whose reservations the services can draw on, or `*` if they need unreserved resources. */
+  /** The `ReservationScope` that the services can draw on, or `*` if they need unreserved resources. */
   readonly sourceRole: string;
   readonly priority: number;
   readonly preempt: boolean;

@@ -11,6 +11,7 @@ import {
 import type { Desired, Want } from '../engine/core.js';
 import { liveTasks } from '../engine/placement.js';
 import { ownerOf, splitOwner, type Owner } from '../engine/records.js';
+import { scopeOf, type ReservationScope } from '../engine/scope.js';
 import type { RecordClaim, World } from '../engine/world.js';
 import { findDirectPorts, requestOf } from '../launch/index.js';
 import { conditionOf } from '../services/condition.js';
@@ -22,6 +23,8 @@ export interface ForecastWorkload {
   readonly manager: string;
   /** The request of one instance, or of one task of a job. */
   readonly request: Want['request'];
+  /** The reservations that the request may use. The default is all of its role. */
+  readonly scope?: ReservationScope;
   readonly desired: number;
   /** The instances, without those that are unreachable or stopping. */
   readonly instances: readonly {
@@ -72,6 +75,7 @@ export function runningWorkload(world: World, owner: Owner): ForecastWorkload | 
     name,
     manager: main.manager,
     request: requestOf(spec, grant, findDirectPorts(world, spec, grant)),
+    scope: scopeOf(world, owner, spec.role),
     images: containersOf(spec).flatMap(({ image }) => image ?? []),
     imageHolders: running.instances.map(({ agentId }) => agentId),
     ...running,

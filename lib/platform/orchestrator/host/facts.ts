@@ -1,6 +1,7 @@
 import { TepuiError, type AgentId, type TaskId } from '../../../base/primitives/index.js';
 import { replacedVariablesNote } from '../../../workloads/display/index.js';
 import { agentAddressOf } from '../../../cluster/master/agents/index.js';
+import { teamReservationsOn } from '../../../cluster/master/index.js';
 import { announcedShutdown, copyHostOf, whyUnhealthy } from '../../../cluster/master/health/index.js';
 import { agentInfoOf, reasonName, taskStateName } from '../../../cluster/master/mesos/index.js';
 import { ENCRYPTION_GATE, membershipOf } from '../../network/index.js';
@@ -82,6 +83,7 @@ export function agentFacts(stateMachine: StateMachine, id: string): EngineAgent 
   const copyHost = copyHostOf(stateMachine, id);
   const silence = recordedSilence(stateMachine, id);
   const shutdown = announcedShutdown(stateMachine, id);
+  const teamReservations = teamReservationsOn(stateMachine, agent);
   return {
     id,
     hostname: agent.hostname,
@@ -90,6 +92,7 @@ export function agentFacts(stateMachine: StateMachine, id: string): EngineAgent 
     region: domain?.region.name ?? '',
     zone: domain?.zone.name ?? '',
     resources: agent.resources,
+    ...(teamReservations.length > 0 && { teamReservations }),
     status: agent.status.kind,
     mode: shutdown === null ? agent.mode.kind : 'draining',
     ...(shutdown && { shutdown }),

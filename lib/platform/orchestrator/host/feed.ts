@@ -4,11 +4,14 @@ import {
   changedHealth,
   changedShutdown,
 } from '../../../cluster/master/health/index.js';
+import { ORCHESTRATOR_PRINCIPAL } from '../../../base/primitives/index.js';
+import { POLICY_NAMESPACE, TOKEN_NAMESPACE, namedPrincipal } from '../../../cluster/master/index.js';
 import { ENCRYPTION_GATE, changedMembership } from '../../network/index.js';
 import { changedSilence } from '../../network/reach/index.js';
 import { SECRETS_NAMESPACE, secretVersion } from '../../../cluster/master/secrets/index.js';
 import {
   ORCHESTRATOR_ID,
+  RESERVERS_NAMESPACE,
   historyStart,
   lastGap,
   type StateMachine,
@@ -21,12 +24,16 @@ import { agentFacts, taskFacts } from './facts.js';
 /** The most changes that are read in one turn of the master's event loop. */
 export const SLICE = 500;
 
+/** The records from which `EngineAgent.teamReservations` follows. */
+const TEAM_NAMESPACES: readonly string[] = [TOKEN_NAMESPACE, POLICY_NAMESPACE, RESERVERS_NAMESPACE];
+
 /** Turns the state machine's events into `Changes`. A new feed first reports all records, tasks, agents and secrets that exist. */
 export class ChangeFeed {
   private readonly records: Set<string>;
   private readonly tasks: Set<string>;
   private readonly agents: Set<string>;
   private readonly allAgents: () => string[];
+  private readonly reservedAgents: () => string[];
   private readonly secrets: Set<string>;
 
   constructor(stateMachine: StateMachine) {
@@ -37,6 +44,13 @@ export class ChangeFeed {
     this.secrets = new Set(stateMachine.store.list(SECRETS_NAMESPACE).map(({ key }) => key));
     this.tasks = new Set([...live, ...ended].map(({ taskId }) => taskId));
     this.allAgents = () => stateMachine.agents.list().map(({ agentId }) => agentId);
+    this.reservedAgents = () =>
+      stateMachine.agents
+        .list()
+        .filter(({ resources }) =>
+          resources.some((one) => !['', ORCHESTRATOR_PRINCIPAL].includes(namedPrincipal(one))),
+        )
+        .map(({ agentId }) => agentId);
     this.agents = new Set(this.allAgents());
   }
 
@@ -46,6 +60,8 @@ export class ChangeFeed {
   }
 
   note(events: readonly StateEvent[]): void {
+    if (events.some((one) => one.kind === 'record-changed' && TEAM_NAMESPACES.includes(one.namespace)))
+      for (const id of this.reservedAgents()) this.agents.add(id);
     for (const event of events) {
       switch (event.kind) {
         case 'record-changed': {

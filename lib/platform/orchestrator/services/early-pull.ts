@@ -44,7 +44,7 @@ export class EarlyPull {
     if (status.count === 0 || status.deployment.pulledOn === agentId) return true;
     if (!takesTasks(agent)) return true;
     const pulls = this.pullsAfter(instance.version);
-    if (pulls.length === 0 || !suitabilityTest(desired)(agent!)) return true;
+    if (pulls.length === 0 || !suitabilityTest(pass.world, desired)(agent!)) return true;
     const [instanceId, id] = [`${instance.id} pull`, String(desired.version)];
     const outcome = pass.world.delivery(instanceId);
     const { fault, code } = outcome?.id === id ? outcome : { fault: undefined, code: undefined };

@@ -5,6 +5,8 @@ import { exclusiveSources, stopsBeforeSuccessor, type ServiceSpec } from '../../
 import { resourcesOf } from '../engine/amounts.js';
 import { splitOwner } from '../engine/records.js';
 import { usableBy } from '../engine/capacities.js';
+import { ownerOf } from '../engine/records.js';
+import { scopeOf } from '../engine/scope.js';
 import { takesTasks } from '../engine/world.js';
 import { findDirectPorts, requestOf } from '../launch/index.js';
 import { nameSome, liveSpec } from '../volumes/core/users.js';
@@ -57,7 +59,7 @@ function awaitsDeleted(pass: Pass, spec: ServiceSpec): boolean {
 /** Whether `update.stopFirst` would stop the only instance for a version that no agent can run. Adds a note if so. */
 export function lacksAgentForSuccessor({ pass, spec, desired, count }: Rollout): boolean {
   if (count === 0 || !spec.update.stopFirst || !stopsBeforeSuccessor(spec)) return false;
-  const isSuitable = suitabilityTest(desired);
+  const isSuitable = suitabilityTest(pass.world, desired);
   if (pass.world.agents().some((agent) => takesTasks(agent) && isSuitable(agent))) return false;
   pass.watches.push('agents');
   pass.notes.push(
@@ -83,11 +85,12 @@ function successorObstacle(rollout: Rollout): string | null {
   const version = rollout.quota > 0 ? rollout.desired : rollout.fallback;
   if (version === null) return 'no version of the service may start now';
   const { spec, grant } = version;
-  const isSuitable = suitabilityTest(version);
+  const isSuitable = suitabilityTest(world, version);
+  const scope = scopeOf(world, ownerOf('service', spec.name), spec.role);
   const demand = resourcesOf(requestOf(spec, grant, findDirectPorts(world, spec, grant)));
   const fits = world.agents().some((agent) => {
     if (!takesTasks(agent) || !isSuitable(agent)) return false;
-    const unused = usableBy(spec.role, world.capacities?.of(agent.id)?.unused ?? []);
+    const unused = usableBy(scope, world.capacities?.of(agent.id)?.unused ?? []);
     return take(unused, demand).missing.length === 0;
   });
   return fits ? rollout.obstacleTo(version) : 'no other agent could run it now';

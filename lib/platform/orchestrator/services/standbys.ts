@@ -5,7 +5,9 @@ import { containersOf, type ServiceSpec } from '../../../workloads/spec/index.js
 import { sharedSlots } from '../volumes/core/copies/members.js';
 import { copySetOf, liveCopies } from '../volumes/core/copies/records.js';
 import { isUsableBy, whyUnsuitable } from '../engine/capacities.js';
-import { takesTasks, type EngineAgent } from '../engine/world.js';
+import { ownerOf } from '../engine/records.js';
+import { scopeOf } from '../engine/scope.js';
+import { takesTasks, type EngineAgent, type World } from '../engine/world.js';
 import { withPinnedImage } from '../launch/container.js';
 import { demandOf, requestOf } from '../launch/demand.js';
 import { isActive, type Pass } from './pass.js';
@@ -41,7 +43,7 @@ export function chooseStandbys(
   else pass.hasAged(pass.nowMs, REVIEW_MS);
   const active = pass.members.filter(isActive).map(({ instance }) => instance);
   const occupied = new Set(active.flatMap(({ agentId, readyMs }) => (readyMs === undefined ? [] : agentId)));
-  const couldRun = suitabilityTest(desired);
+  const couldRun = suitabilityTest(pass.world, desired);
   const qualifies = (agent: EngineAgent): boolean => !occupied.has(agent.id) && couldRun(agent);
   const chosen = (status.standbys ?? []).filter((id) => {
     const agent = pass.world.agent(id);
@@ -61,7 +63,9 @@ function agentsWithCopies({ world, records }: Pass, desired: VersionRecord): Ser
   const slots = [...records.slots(), ...sharedSlots(world, desired.spec.sharedVolumes)];
   const copies = slots.flatMap((slot) => copySetOf(world, slot) ?? []).flatMap(liveCopies);
   if (copies.length === 0) return undefined;
-  const agents = copies.flatMap(({ agentId }) => world.agent(agentId) ?? []).filter(suitabilityTest(desired));
+  const agents = copies
+    .flatMap(({ agentId }) => world.agent(agentId) ?? [])
+    .filter(suitabilityTest(world, desired));
   return [...new Set(agents.map(({ id }) => id))];
 }
 
@@ -73,12 +77,16 @@ function isMovable({ stateful, instances, sharedVolumes }: ServiceSpec): boolean
  * Returns a test of whether an empty agent could run the version. Images must not be sent to
  * a host that is closed to their service.
  */
-export function suitabilityTest({ spec, grant }: VersionRecord): (agent: EngineAgent) => boolean {
+export function suitabilityTest(
+  world: World,
+  { spec, grant }: VersionRecord,
+): (agent: EngineAgent) => boolean {
+  const scope = scopeOf(world, ownerOf('service', spec.name), spec.role);
   const [meetsConstraints, request] = [constraintTest(spec), requestOf(spec, grant)];
   const demand = [...quantitiesByName(demandOf(spec))];
   return (agent) => {
     if (!meetsConstraints(agent) || whyUnsuitable(request, agent) !== null) return false;
-    const usable = agent.resources.filter((resource) => isUsableBy(spec.role, resource));
+    const usable = agent.resources.filter((resource) => isUsableBy(scope, resource));
     return demand.every(([name, amount]) => quantityOf(usable, name) >= amount);
   };
 }

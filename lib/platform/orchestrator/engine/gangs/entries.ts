@@ -88,7 +88,7 @@ function obstaclesOf({ want, prospect, fit, excluded, free }: Facts): string {
   const columns = [...need].map(([name, each]) => ({
     each,
     left: left(name),
-    free: free(want.request.role, name),
+    free: free(prospect.scope, name),
     reason: isFixedPort(name) ? `${name} is not free` : `not enough ${name}`,
   }));
   for (const at of suited) {

@@ -9,7 +9,7 @@ import { usableAmount, needOf } from './sites.js';
 
 /** Takes the gang's resources from the chosen agents. Returns null, and takes nothing, if this round's tasks have left too few. */
 export function matchGang(
-  { owner, role, want, places }: GangDecision,
+  { owner, role, scope, want, places }: GangDecision,
   poolOf: (agentId: string) => Pool,
   seed: number,
 ): PlacementMatch | null {
@@ -18,15 +18,15 @@ export function matchGang(
   const hosts = [...places!].map(([id, members]) => ({ pool: poolOf(id), members }));
   const isFree = hosts.every(
     ({ pool, members }, i) =>
-      [...need].every(([name, each]) => usableAmount(pool.left, role, name) >= each * members) &&
-      (i > 0 || usableAmount(pool.left, role, 'ports') > wanted.length * members),
+      [...need].every(([name, each]) => usableAmount(pool.left, scope, name) >= each * members) &&
+      (i > 0 || usableAmount(pool.left, scope, 'ports') > wanted.length * members),
   );
   if (!isFree) return null;
   const each = scalarsOf(want.request);
   const seats: PlacementSeat[] = [];
   let masterPort = 0;
   const parts = hosts.map(({ pool, members }) => {
-    const free = pool.free(role);
+    const free = pool.free(scope);
     const [draw, portSet] = [resourceTaker(free), portsIn(free)];
     let resources: Resources = [];
     for (let i = 0; i < members; i++) {

@@ -1,6 +1,7 @@
 // Finds where a gang that does not fit now will fit soonest, as the tasks of jobs and of other frameworks end.
 import type { AgentCapacities } from '../capacities.js';
 import type { RoundCluster } from '../round.js';
+import type { ReservationScope } from '../scope.js';
 import { openingsOn, packGang, type Opening, type Seats, type GangShape } from './packing.js';
 import { usableAmount, slotsIn, type MemberNeed, type Sites, type Supply } from './sites.js';
 import type { TasksBySite } from './tenants.js';
@@ -9,6 +10,7 @@ import type { TasksBySite } from './tenants.js';
 export interface GangProspect {
   readonly sites: Sites;
   readonly shape: GangShape;
+  readonly scope: ReservationScope;
   readonly need: MemberNeed;
   readonly suited: readonly number[];
   readonly left: (name: string) => Float64Array;
@@ -55,9 +57,9 @@ export class GangOutlook {
     this.tenancy = tenancy;
     this.capacities = capacities;
     this.nowMs = nowMs;
-    this.leaving = sites.supply((at, role, name) => {
-      let amount = this.foreign(at, role, name);
-      for (const { task } of tenancy.bySite[at]!) amount += usableAmount(task.resources, role, name);
+    this.leaving = sites.supply((at, scope, name) => {
+      let amount = this.foreign(at, scope, name);
+      for (const { task } of tenancy.bySite[at]!) amount += usableAmount(task.resources, scope, name);
       return amount;
     });
   }
@@ -66,12 +68,11 @@ export class GangOutlook {
    * Returns where the gang will fit soonest, or null if it will not fit or need not wait.
    * Tasks launched before `oldMs` are long-running.
    */
-  target({ sites, shape, need, suited, left }: GangProspect, oldMs: number): GangTarget | null {
-    const { role } = shape.request;
+  target({ sites, shape, scope, need, suited, left }: GangProspect, oldMs: number): GangTarget | null {
     // Ignore spreads until the launch. Here they would only make the gang wait for more tasks.
     const packed = { ...shape, request: { ...shape.request, spread: [] } };
     const atLast = openingsOn(suited, need, (name) => {
-      const leaving = this.leaving(role, name);
+      const leaving = this.leaving(scope, name);
       const sum = left(name).slice();
       for (let at = 0; at < sum.length; at++) sum[at]! += leaving[at]!;
       return sum;
@@ -83,7 +84,7 @@ export class GangOutlook {
         at,
         need,
         columns.map((column) => column[at]!),
-        this.leaversOn(at, role, oldMs),
+        this.leaversOn(at, scope, oldMs),
       ),
     );
     const choices = packGang(sites, packed, openings, { order: bySoonest }).whole.map(({ seats, used }) => ({
@@ -102,14 +103,14 @@ export class GangOutlook {
     };
   }
 
-  private leaversOn(at: number, role: string, oldMs: number): Leaver[] {
+  private leaversOn(at: number, scope: ReservationScope, oldMs: number): Leaver[] {
     const leavers: Leaver[] = [];
     for (const { task, unit, endsMs } of this.tenancy.bySite[at]!) {
       leavers.push({
         endsMs: unit.isStopping ? this.nowMs : endsMs,
         // Count the task as long-running if it started before `oldMs`, unless it is stopping or will soon reach its time limit.
         isOld: !unit.isStopping && task.launchedMs < oldMs && endsMs - this.nowMs > this.nowMs - oldMs,
-        amountOf: (name) => usableAmount(task.resources, role, name),
+        amountOf: (name) => usableAmount(task.resources, scope, name),
       });
     }
     const sinceMs = this.capacities.of(this.sites.facts[at]!.id)?.foreignSinceMs;
@@ -117,18 +118,18 @@ export class GangOutlook {
       leavers.push({
         endsMs: Infinity,
         isOld: sinceMs < oldMs,
-        amountOf: (name) => this.foreign(at, role, name),
+        amountOf: (name) => this.foreign(at, scope, name),
       });
     return leavers.sort(byEnd);
   }
 
   /** Returns how much of the resource other frameworks use on the agent with the index `at`. */
-  private foreign(at: number, role: string, name: string): number {
+  private foreign(at: number, scope: ReservationScope, name: string): number {
     const { id, resources } = this.sites.facts[at]!;
     const space = this.capacities.of(id);
     if (space?.foreignSinceMs === undefined) return 0;
-    let amount = usableAmount(resources, role, name) - usableAmount(space.unused, role, name);
-    for (const task of this.world.tasksOn(id)) amount -= usableAmount(task.resources, role, name);
+    let amount = usableAmount(resources, scope, name) - usableAmount(space.unused, scope, name);
+    for (const task of this.world.tasksOn(id)) amount -= usableAmount(task.resources, scope, name);
     return Math.max(0, amount);
   }
 }

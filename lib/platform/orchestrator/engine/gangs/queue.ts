@@ -4,6 +4,7 @@ import type { GangWant, QueueEntry } from '../core.js';
 import type { Owner } from '../records.js';
 import { KEPT_FOR_PRIORITY, type Pool } from '../capacities.js';
 import type { RoundCluster, OwnerDemand } from '../round.js';
+import { scopeOf, type ReservationScope } from '../scope.js';
 import { RoleTurns } from '../turns.js';
 import { describeLimit, queueEntry, type QueueState } from './entries.js';
 import { fitNow, type GangFit } from './fit.js';
@@ -31,6 +32,7 @@ const RULES = {
 export interface GangCandidate {
   readonly owner: Owner;
   readonly role: string;
+  readonly scope: ReservationScope;
   readonly want: GangWant;
   readonly demand: OwnerDemand;
 }
@@ -81,12 +83,13 @@ export class GangQueueRound {
       closed,
     );
     const unused = pools.map(({ left }) => left);
-    this.free = this.sites.supply((at, role, name) => usableAmount(unused[at]!, role, name));
+    this.free = this.sites.supply((at, scope, name) => usableAmount(unused[at]!, scope, name));
     const waiting = demands
       .flatMap((demand) =>
         (demand.step.gangs ?? []).map((want) => ({
           owner: demand.owner,
           role: want.request.role,
+          scope: scopeOf(cluster.world, demand.owner, want.request.role),
           want,
           demand,
         })),
@@ -190,7 +193,7 @@ export class GangQueueRound {
       if (beyondLimit.length > 0 && returns && isFirst) this.keep(gang, {});
       return { queueState: { kind: 'quota', reason: beyondQuota } };
     }
-    const shape = JSON.stringify([want.request, want.within]);
+    const shape = JSON.stringify([want.request, want.within, gang.scope]);
     const isHopeless = want.count >= (this.hopeless.get(shape) ?? Infinity);
     const target = isHopeless ? null : this.look().outlook.target(prospect, oldMs);
     if (target === null && !isHopeless) this.hopeless.set(shape, want.count);
@@ -252,7 +255,7 @@ export class GangQueueRound {
   }
 
   /** Works out what the gangs ahead leave for this gang. `endsMs` is when the gang would end if it started now. */
-  private prospectOf({ want, role }: GangCandidate, endsMs: number): GangProspect {
+  private prospectOf({ want, role, scope }: GangCandidate, endsMs: number): GangProspect {
     const { sites } = this;
     const need = needOf(want.request);
     const claimant = { role, endsMs, isOwed: isOwed(need, this.turns.allowances(role)) };
@@ -265,14 +268,14 @@ export class GangQueueRound {
     const left = (name: string): Float64Array => {
       let column = columns.get(name);
       if (column !== undefined) return column;
-      columns.set(name, (column = this.free(role, name).slice()));
+      columns.set(name, (column = this.free(scope, name).slice()));
       for (const { need: theirs, places } of ahead) {
         const each = theirs.get(name) ?? 0;
         if (each > 0) for (const [id, members] of places) column[sites.indexOf(id)!]! -= members * each;
       }
       return column;
     };
-    return { sites, shape: want, need, suited: sites.suitedTo(want.request, want.within).sites, left };
+    return { sites, shape: want, scope, need, suited: sites.suitedTo(want.request, want.within).sites, left };
   }
 
   /** Returns the number of members whose resources may be withheld from other roles, given the fair share of the gang's role. */
@@ -298,10 +301,10 @@ export class GangQueueRound {
   }
 
   /** Returns the gang's resources that count against quota: all but those that it would draw from its role's reservations. */
-  private unreserved({ shape, need }: GangProspect, seats: Seats | null): Resources {
+  private unreserved({ shape, scope, need }: GangProspect, seats: Seats | null): Resources {
     const amounts = scalarsFor(need, shape.count);
     for (const name of seats === null ? [] : Object.keys(amounts)) {
-      const [usable, open] = [this.free(shape.request.role, name), this.free('*', name)];
+      const [usable, open] = [this.free(scope, name), this.free('*', name)];
       let milli = 0;
       for (const [at, members] of seats!)
         milli += Math.max(0, members * need.get(name)! - usable[at]! + open[at]!);

@@ -6,10 +6,11 @@ import {
   valueTest,
   type HostCapacity,
 } from '../../../../client/placement/index.js';
-import { countOf, isSubrole, reservedRole, type Resources } from '../../../../base/resources/index.js';
+import { countOf, type ParsedResource, type Resources } from '../../../../base/resources/index.js';
 import type { Want } from '../core.js';
 import { isUsableBy, placerFacts, whyUnsuitable } from '../capacities.js';
-import type { EngineAgent } from '../world.js';
+import { isInScope, type ReservationScope } from '../scope.js';
+import { reserverKey, type EngineAgent } from '../world.js';
 
 /** The most members of a gang on one agent. It is the masters' limit of tasks in one ACCEPT. */
 export const MEMBERS_PER_AGENT = 500;
@@ -19,8 +20,8 @@ const FIXED_PORT = 'port ';
 /** What one member needs, by name: thousandths of each scalar, the number of `ports`, and 1 for a fixed port such as `port 80`. */
 export type MemberNeed = ReadonlyMap<string, number>;
 
-/** Returns the amount of the named resource that is available to the role on each agent, by the agent's index. */
-export type Supply = (role: string, name: string) => Float64Array;
+/** Returns the amount of the named resource that is available in the scope on each agent, by the agent's index. */
+export type Supply = (scope: ReservationScope, name: string) => Float64Array;
 
 export interface SuitedSites {
   /** The indexes of the agents that could take a member. */
@@ -47,13 +48,13 @@ export function scalarsFor(need: MemberNeed, members: number): Record<string, nu
   return Object.fromEntries(scalars.map(([name, milli]) => [name, (milli * members) / 1000]));
 }
 
-/** Returns how much of the named resource in `resources` is available to the role, in the units of `MemberNeed`. */
-export function usableAmount(resources: Resources, role: string, name: string): number {
+/** Returns how much of the named resource in `resources` is available in the scope, in the units of `MemberNeed`. */
+export function usableAmount(resources: Resources, scope: ReservationScope, name: string): number {
   const port = isFixedPort(name) ? Number(name.slice(FIXED_PORT.length)) : null;
   let sum = 0;
   for (const resource of resources) {
     const { amount } = resource;
-    if (resource.name !== (port === null ? name : 'ports') || !isUsableBy(role, resource)) continue;
+    if (resource.name !== (port === null ? name : 'ports') || !isUsableBy(scope, resource)) continue;
     if (amount.type === 'SCALAR') sum += amount.milli;
     else if (amount.type !== 'RANGES') continue;
     else if (port === null) sum += countOf(amount);
@@ -75,7 +76,8 @@ export class Sites {
   readonly agents: readonly HostCapacity['agent'][];
   private readonly indexes: Map<string, number>;
   private readonly closed: (at: number, priority: number) => string | null;
-  private readonly reservedRoles: string[];
+  /** One reserved resource for each role and principal. */
+  private readonly reserved: ParsedResource[];
   private readonly suits: Map<string, SuitedSites> = new Map();
 
   /** `closed` returns why the agent with the index `at` accepts no task of a priority, or null if it accepts one. */
@@ -84,24 +86,28 @@ export class Sites {
     this.agents = facts.map(placerFacts);
     this.indexes = new Map(facts.map(({ id }, at) => [id, at]));
     this.closed = closed;
-    const roles = new Set<string | null>();
-    for (const { resources } of facts) for (const resource of resources) roles.add(reservedRole(resource));
-    this.reservedRoles = [...roles].filter((role) => role !== null);
+    const reserved = new Map<string, ParsedResource>();
+    for (const { resources } of facts)
+      for (const one of resources) {
+        const reservation = one.traits?.reservations.at(-1);
+        if (reservation !== undefined) reserved.set(reserverKey(reservation), one);
+      }
+    this.reserved = [...reserved.values()];
   }
 
   indexOf(agentId: string): number | undefined {
     return this.indexes.get(agentId);
   }
 
-  supply(amountAt: (at: number, role: string, name: string) => number): Supply {
+  supply(amountAt: (at: number, scope: ReservationScope, name: string) => number): Supply {
     const columns = new Map<string, Float64Array>();
-    return (role, name) => {
-      // Share one array among the roles that can draw on the same reservations.
-      const key = `${name} ${this.reservedRoles.filter((one) => one === role || isSubrole(role, one)).join()}`;
+    return (scope, name) => {
+      // Share one array among the scopes that can draw on the same reservations.
+      const key = `${name} ${this.reserved.map((one) => Number(isInScope(scope, one))).join('')}`;
       let column = columns.get(key);
       if (column === undefined) {
         column = new Float64Array(this.facts.length);
-        for (let at = 0; at < column.length; at++) column[at] = amountAt(at, role, name);
+        for (let at = 0; at < column.length; at++) column[at] = amountAt(at, scope, name);
         columns.set(key, column);
       }
       return column;

@@ -65,7 +65,7 @@ function byRank(a: PreemptionUnit, b: PreemptionUnit): number {
 }
 
 function clearedOn(
-  { need, left, shape }: GangProspect,
+  { need, left, scope }: GangProspect,
   tenancy: TasksBySite,
   at: number,
   goes: (unit: PreemptionUnit) => boolean,
@@ -83,8 +83,7 @@ function clearedOn(
   open(-2);
   const tenants = tenancy.bySite[at]!.filter(({ unit }) => goes(unit));
   for (const { task, unit } of tenants.sort((a, b) => byRank(a.unit, b.unit))) {
-    for (const [i, name] of names.entries())
-      free[i]! += usableAmount(task.resources, shape.request.role, name);
+    for (const [i, name] of names.entries()) free[i]! += usableAmount(task.resources, scope, name);
     if (units.at(-1) !== unit) units.push(unit);
     open(rankOf(unit));
   }

@@ -1,6 +1,6 @@
 import { PREVIOUS_RELEASE } from '../../../../../lib/base/primitives/index.js';
 import assert from 'node:assert/strict';
-import { FULL_ACCESS } from '../../../../../lib/protocol/auth/index.js';
+import { FULL_ACCESS, type Access } from '../../../../../lib/protocol/auth/index.js';
 import {
   SeededRandom,
   between,
@@ -114,11 +114,15 @@ export class AllocatedCluster {
 
   /** Applies the specs in one commit. The `command` of each defaults to `work`. */
   apply(...inputs: readonly object[]): void {
+    this.applyAs(FULL_ACCESS, ...inputs);
+  }
+
+  applyAs(access: Access, ...inputs: readonly object[]): void {
     const { mirror } = this;
     const situation = {
       world: mirror,
       agents: mirror.agents(),
-      access: FULL_ACCESS,
+      access,
       nowMs: this.world.group.time.wallMs(),
       mastersBelow: () => null,
       hasSecret: () => false,

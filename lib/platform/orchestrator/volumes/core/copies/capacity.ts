@@ -4,7 +4,8 @@ import { kindOf, type ServiceSpec } from '../../../../../workloads/spec/index.js
 import { resourcesOf } from '../../../engine/amounts.js';
 import type { Write } from '../../../engine/core.js';
 import { liveTasks } from '../../../engine/placement.js';
-import { ownerOfKey } from '../../../engine/records.js';
+import { ownerOf, ownerOfKey } from '../../../engine/records.js';
+import { commonScope, scopeOf } from '../../../engine/scope.js';
 import { takesTasks, type EngineAgent, type RecordClaim, type World } from '../../../engine/world.js';
 import { fitsIn } from '../../../forecast/forecast.js';
 import { findCapacity } from '../../../forecast/replacements.js';
@@ -63,10 +64,11 @@ function capacityDemand(world: World, set: CopySet, agentIds: readonly string[])
       return Array<Resources>(Math.max(0, vacant)).fill(resourcesOf(request));
     }),
   ];
+  const scopes = specs.map(({ name }) => scopeOf(world, ownerOf('service', name), role));
   const elsewhere = lackingOn(NO_AGENT).reduce(add, []);
   return {
     role,
-    sourceRole: specs.some(({ stateful }) => stateful) ? '*' : role,
+    sourceRole: specs.some(({ stateful }) => stateful) ? '*' : commonScope(role, scopes),
     priority: Math.max(0, ...specs.map(({ priority }) => priority)),
     preempt: specs.every(({ preempt }) => preempt),
     users: specs.map(({ name }) => name),
