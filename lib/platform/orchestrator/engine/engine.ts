@@ -6,7 +6,7 @@ import { Agenda } from './agenda.js';
 import type { WorkloadCore, EngineStep, Write } from './core.js';
 import { Deliveries } from './deliveries.js';
 import { acknowledge, carryOut, type EffectsOutcome, type EffectsPlan } from './effects.js';
-import { Failures, failuresKey } from './failures.js';
+import { Failures, failuresKey, type Suspects } from './failures.js';
 import { Granter, type GrantResults } from './grants.js';
 import { bundleAccepts, type ObtainedLaunch } from './launches.js';
 import type { PlacementMatch } from './matches.js';
@@ -181,8 +181,7 @@ export class Engine {
     }
     if (roles.length === 0 && planner.roles().length > 0) this.schedule();
     this.killOrphans();
-    const suspects = (): Map<string, number> =>
-      this.failures.suspects(world.stopwatch.read(this.ports.clock));
+    const suspects = (): Suspects => this.failures.suspects(world.stopwatch.read(this.ports.clock));
     const planned = isSurveyed ? planner.plan((owner) => agenda.isSettled(owner), suspects) : null;
     await this.perform(plans, planned);
   }

@@ -1,5 +1,7 @@
 // Tracks the agents on which each service or job has failed, so that placement can avoid those agents.
-import type { EngineStep, Write } from './core.js';
+import { UNRESTRICTED } from '../../../protocol/auth/index.js';
+import type { Spec } from '../../../workloads/spec/index.js';
+import type { Desired, EngineStep, Write } from './core.js';
 import { partKey, type Owner } from './records.js';
 import type { World } from './world.js';
 
@@ -7,10 +9,10 @@ const FADE_MS = 600_000;
 const AGENTS_KEPT = 32;
 /**
  * The weights of failures on an agent. Each service or job that failed there adds `confirmed` if it has since run well elsewhere,
- * and otherwise `unconfirmed`. Once the sum reaches `enough`, placement avoids the agent for all services and jobs.
+ * and otherwise `unconfirmed`. Once the sum reaches `enough`, placement avoids the agent for other services and jobs too.
  */
 const EVIDENCE = { confirmed: 3, unconfirmed: 2, enough: 5 } as const;
-/** The failures that placement adds to an agent for every service and job, once several of them have failed there. */
+/** The failures that placement adds to an agent for other services and jobs, once several of them have failed there. */
 const SUSPECT_FAILURES = 2;
 
 /** The record `#failures`, which lists the agents on which the tasks of a service or job have failed lately. */
@@ -29,6 +31,21 @@ interface Entry {
   /** Whether the service or job has since run well on another agent, which shows that its program is not the cause. */
   readonly confirmed?: true;
 }
+
+/** Whose a service or job is. Admins' specs, and some that run as root, name no team. */
+interface Party {
+  readonly team: string | undefined;
+  readonly topRole: string | undefined;
+}
+
+interface Evidence {
+  /** The sum of the `EVIDENCE` weights. */
+  weight: number;
+  readonly failed: Owner[];
+}
+
+/** Returns, by agent id, the failures that placement adds for a service or job because others have failed there. */
+export type Suspects = (owner: Owner) => ReadonlyMap<string, number>;
 
 export function failuresKey(owner: Owner): string {
   return partKey(owner, 'failures');
@@ -63,12 +80,25 @@ export class Failures {
     return { writes: [{ key, value: entries.length === 0 ? null : { version, agents: entries } }], counts };
   }
 
-  /** Returns, by agent id, the failures that placement adds for an agent on which several services or jobs have failed. */
-  suspects(nowMs: number): Map<string, number> {
-    const suspects = new Map<string, number>();
-    for (const [id, weight] of this.evidence(nowMs))
-      if (weight >= EVIDENCE.enough) suspects.set(id, SUSPECT_FAILURES);
-    return suspects;
+  /** Finds the agents on which several services or jobs have failed. One party's failures steer only that party's work. */
+  suspects(nowMs: number): Suspects {
+    const suspects = [...this.evidence(nowMs)].flatMap(([id, { weight, failed }]) => {
+      if (weight < EVIDENCE.enough) return [];
+      const parties = failed.map((owner) => this.partyOf(owner));
+      return { id, parties, isForAll: parties.some((one) => !isSameParty(one, parties[0]!)) };
+    });
+    return (owner) => {
+      const own = this.partyOf(owner);
+      const avoided = suspects.filter(
+        ({ isForAll, parties }) => isForAll || parties.some((one) => isSameParty(one, own)),
+      );
+      return new Map(avoided.map(({ id }) => [id, SUSPECT_FAILURES]));
+    };
+  }
+
+  private partyOf(owner: Owner): Party {
+    const { spec, grant } = this.world.record<Desired<Spec>>(owner)?.value ?? {};
+    return { team: grant === UNRESTRICTED ? undefined : grant?.uidOwner, topRole: spec?.role.split('/')[0] };
   }
 
   private withOutcomes(owner: Owner, outcomes: NonNullable<EngineStep['outcomes']>, nowMs: number): Entry[] {
@@ -90,11 +120,11 @@ export class Failures {
     return [...entries.values()].slice(-AGENTS_KEPT);
   }
 
-  /** Returns, by agent id, the summed `EVIDENCE` weights of the services and jobs that have failed there lately. */
-  private evidence(nowMs: number, except?: Owner): Map<string, number> {
+  /** Returns, by agent id, the evidence of the services and jobs that have failed there lately. */
+  private evidence(nowMs: number, except?: Owner): Map<string, Evidence> {
     const ageOf = ({ atMs }: Entry): number => this.world.ageMs(atMs, nowMs);
     const clearedAgoMs = new Map<string, number>();
-    const evidence: Entry[] = [];
+    const evidence: (Entry & { readonly owner: Owner })[] = [];
     for (const owner of this.owners) {
       const entries = this.entriesOf(owner, nowMs);
       if (entries.length === 0) this.owners.delete(owner);
@@ -102,17 +132,24 @@ export class Failures {
       // Count only confirmed failures, or a program's only one. A program that fails on several agents and runs well on none says
       // nothing about them.
       if (owner !== except)
-        evidence.push(...failed.filter(({ confirmed }) => confirmed ?? failed.length === 1));
+        evidence.push(
+          ...failed
+            .filter(({ confirmed }) => confirmed ?? failed.length === 1)
+            .map((one) => ({ ...one, owner })),
+        );
       for (const entry of entries.filter(({ failures }) => failures === 0))
         clearedAgoMs.set(entry.id, Math.min(ageOf(entry), clearedAgoMs.get(entry.id) ?? Infinity));
     }
-    const weights = new Map<string, number>();
+    const sums = new Map<string, Evidence>();
     for (const entry of evidence) {
       if (ageOf(entry) >= (clearedAgoMs.get(entry.id) ?? Infinity)) continue;
       const weight = entry.confirmed ? EVIDENCE.confirmed : EVIDENCE.unconfirmed;
-      weights.set(entry.id, (weights.get(entry.id) ?? 0) + weight);
+      const sum = sums.get(entry.id) ?? { weight: 0, failed: [] };
+      sum.weight += weight;
+      sum.failed.push(entry.owner);
+      sums.set(entry.id, sum);
     }
-    return weights;
+    return sums;
   }
 
   /** Returns the recent entries of a service or job. Unconfirmed failures of an earlier spec are dropped, as it may be fixed. */
@@ -129,4 +166,8 @@ export class Failures {
   private versionOf(owner: Owner): number | undefined {
     return this.world.record<{ readonly version: number }>(owner)?.value.version;
   }
+}
+
+function isSameParty(a: Party, b: Party): boolean {
+  return a.team === undefined || b.team === undefined ? a.topRole === b.topRole : a.team === b.team;
 }

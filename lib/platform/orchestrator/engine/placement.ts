@@ -316,7 +316,7 @@ export class PlacementRound {
     const isAmple = this.isAmple(demands);
     for (const { owner, step, failures } of demands.toSorted((a, b) => (a.owner < b.owner ? -1 : 1))) {
       const tasks = this.countTasks(owner, step.uncounted);
-      const avoid = new Map(suspects);
+      const avoid = new Map(suspects(owner));
       for (const [id, count] of failures) avoid.set(id, count + (avoid.get(id) ?? 0));
       const shun = new Map([...avoid].map(([id, count]) => [id, count + 1]));
       const isJob = splitOwner(owner).kind === 'job';

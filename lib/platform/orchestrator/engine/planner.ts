@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../../../base/primitives/index.js';
 import type { ResourceRequest } from '../../../base/resources/index.js';
 import type { GangWant, QueueEntry, EngineStep } from './core.js';
+import type { Suspects } from './failures.js';
 import { keptFromOffers } from './gangs/keeps.js';
 import type { GangQueueRound } from './gangs/queue.js';
 import { PreemptionHolds } from './holds.js';
@@ -136,10 +137,7 @@ export class Planner {
   }
 
   /** Places the requests of the services and jobs whose last step is current. Null if nothing changed and no review is due. */
-  plan(
-    isSettled: (owner: Owner) => boolean,
-    suspects: () => ReadonlyMap<string, number>,
-  ): PlannedRound | null {
+  plan(isSettled: (owner: Owner) => boolean, suspects: () => Suspects): PlannedRound | null {
     const { capacities, world } = this;
     const roles = this.roles();
     const isSurveyed = (role: string): boolean => capacities.shares.has(role);

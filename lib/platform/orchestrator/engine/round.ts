@@ -1,5 +1,6 @@
 // The inputs of a round of placement.
 import type { EngineStep } from './core.js';
+import type { Suspects } from './failures.js';
 import type { Owner } from './records.js';
 import type { AgentCapacities } from './capacities.js';
 import type { StrandedResources } from './stranded-quota.js';
@@ -19,8 +20,7 @@ export interface RoundCluster {
   readonly capacities: AgentCapacities;
   /** By agent id, the lowest priority that an agent accepts while it is held for a task that has preempted others there. */
   readonly floors: ReadonlyMap<string, number>;
-  /** By agent id, the failures that count against the agent for all services and jobs, because several have failed there. */
-  readonly suspects: ReadonlyMap<string, number>;
+  readonly suspects: Suspects;
   /** Varies the ports, so that a task that found its port in use gets another the next time. */
   readonly seed: number;
   readonly nowMs: number;

@@ -313,8 +313,8 @@ export class GangQueueRound {
     return scalars(amounts);
   }
 
-  private avoided({ demand: { failures }, want }: GangCandidate): ReadonlyMap<string, number> {
-    const avoid = new Map(this.cluster.suspects);
+  private avoided({ owner, demand: { failures }, want }: GangCandidate): ReadonlyMap<string, number> {
+    const avoid = new Map(this.cluster.suspects(owner));
     for (const [id, count] of failures) avoid.set(id, count + (avoid.get(id) ?? 0));
     return want.isRetry === true ? new Map([...avoid].map(([id, count]) => [id, count + 1])) : avoid;
   }

@@ -9,11 +9,13 @@ import { AllocatedCluster } from '../support/allocated-cluster.js';
 const MINUTE_MS = 60_000;
 /** The first is by far the emptiest. */
 const AGENTS = { bad: 'cpus:64;mem:65536', good: 'cpus:2;mem:2048' };
+/** A gang prefers the agent that it fills most. */
+const GANG_AGENTS = { bad: 'cpus:2;mem:2048;ports:[1-99]', good: 'cpus:64;mem:65536;ports:[1-99]' };
 const job = (name: string, retries = 5) => ({ kind: 'job', name, retries, retryDelay: 0.1 });
 
 describe('an agent that fails every task', () => {
-  const brokenCluster = (): AllocatedCluster => {
-    const cluster = new AllocatedCluster(AGENTS);
+  const brokenCluster = (agents = AGENTS): AllocatedCluster => {
+    const cluster = new AllocatedCluster(agents);
     cluster.fate = ({ agentId, name }) => (agentId === 'bad' ? 'FAILED' : name === 'web' ? null : 'FINISHED');
     return cluster;
   };
@@ -29,6 +31,20 @@ describe('an agent that fails every task', () => {
       ['bad,good', 'bad,good', 'good'],
     );
   });
+
+  for (const [kind, more] of Object.entries({ job: {}, gang: { count: 2, gang: {} } }))
+    it(`is avoided by another role's ${kind} only once several roles have failed there`, async () => {
+      const cluster = brokenCluster(kind === 'gang' ? GANG_AGENTS : AGENTS);
+      const roles = { one: 'shop', two: 'shop', three: 'shop', four: 'bank', five: 'farm' };
+      for (const [name, role] of Object.entries(roles)) {
+        cluster.apply({ ...job(name), role, ...more });
+        await cluster.run(3000);
+      }
+      assert.deepEqual(
+        Object.keys(roles).map((name) => cluster.triesOf(name)[0]),
+        ['bad', 'bad', 'good', 'bad', 'good'],
+      );
+    });
 
   it('does not keep the replica that a spread would put there', async () => {
     const cluster = brokenCluster();
@@ -69,7 +85,7 @@ describe('the record of failures', () => {
     /** `+a` ran well on agent a, and `-a` failed there. Returns the owner's counts. */
     report(name: string, outcomes: string, step: EngineStep = {}): Record<string, number> {
       const owner: Owner = `job/${name}`;
-      if (this.world.record(owner) === null) this.put(owner, { version: 1 });
+      if (this.world.record(owner) === null) this.define(name);
       const words = outcomes.split(' ').filter((word) => word !== '');
       const { writes, counts } = this.failures.after(
         owner,
@@ -81,12 +97,19 @@ describe('the record of failures', () => {
       return Object.fromEntries(counts);
     }
 
+    define(name: string, role = '*', team?: string): void {
+      const grant = team === undefined ? 'unrestricted' : { principal: name, uidOwner: `team:${team}` };
+      this.put(`job/${name}`, { version: 1, spec: { role }, grant });
+    }
+
     put(key: string, value: object | null): void {
       this.world.apply({ records: [[key, 1, value && encodeRecord(value)]], tasks: [], agents: [] });
     }
 
-    suspects(): string[] {
-      return [...this.failures.suspects(this.nowMs).keys()];
+    /** Returns the agents that a new job of the role and team avoids. */
+    suspects(role?: string, team?: string): string[] {
+      this.define('new', role, team);
+      return [...this.failures.suspects(this.nowMs)('job/new').keys()];
     }
   }
 
@@ -110,6 +133,30 @@ describe('the record of failures', () => {
     assert.deepEqual(rig.suspects(), []);
   });
 
+  it("lets one team's failures steer only that team, in whichever roles they happen", () => {
+    const rig = new Rig();
+    for (const name of ['x', 'y', 'z']) {
+      rig.define(name, name, 'shop');
+      rig.report(name, '-a');
+    }
+    assert.deepEqual(
+      [rig.suspects('web', 'shop'), rig.suspects('x', 'bank'), rig.suspects()],
+      [['a'], [], []],
+    );
+    rig.define('w', 'x', 'bank');
+    rig.report('w', '-a');
+    assert.deepEqual([rig.suspects('farm', 'farm'), rig.suspects()], [['a'], ['a']]);
+  });
+
+  it('counts a role and the roles below it as one, where the team is unknown', () => {
+    const rig = new Rig();
+    for (const name of ['x', 'y', 'z']) {
+      rig.define(name, `shop/${name}`, name === 'x' ? 'shop' : undefined);
+      rig.report(name, '-a');
+    }
+    assert.deepEqual([rig.suspects('shop'), rig.suspects('bank')], [['a'], []]);
+  });
+
   it('fades after ten minutes, and is then deleted', () => {
     const rig = new Rig();
     for (const name of ['x', 'y']) rig.report(name, '-a +b');
@@ -123,7 +170,7 @@ describe('the record of failures', () => {
   it('keeps for a new spec only the failures after which the program ran well elsewhere', () => {
     const rig = new Rig();
     rig.report('x', '-a +b -c');
-    rig.put('job/x', { version: 2 });
+    rig.put('job/x', { version: 2, spec: { role: '*' }, grant: 'unrestricted' });
     assert.deepEqual(rig.report('x', ''), { a: 1 });
   });
 
