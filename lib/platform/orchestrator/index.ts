@@ -86,5 +86,5 @@ export { checkMayReplaceFiles } from './rights/reach.js';
 export { checkDump, type DumpVerdict } from './rights/dumps.js';
 export { launchedRights } from './rights/task-targets.js';
 export { findSharedUsers, type SharedUser } from './rights/shared-users.js';
-export { authoredSpecs, checkPolicyIsUnused, type AuthoredSpec } from './rights/api-access.js';
+export { apiIdentities, authoredSpecs, hasValidApiToken, checkPolicyIsUnused } from './rights/api-access.js';
 export { findInHostNetwork } from './rights/host-network.js';

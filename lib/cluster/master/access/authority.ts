@@ -47,6 +47,8 @@ const CACHED_PERMISSIONS = 10_000;
 export class Authority implements AccessSource {
   readonly mode: AuthMode;
   readonly authorize: AccessSource['authorize'];
+  /** Whether an authenticator module may admit principals that no token or policy names. */
+  readonly hasAuthenticator: boolean;
   epoch: number = 0;
   private readonly context: MasterContext;
   private readonly tokens: TokenVerifier;
@@ -65,6 +67,7 @@ export class Authority implements AccessSource {
 
   constructor(context: MasterContext, settings: AuthSettings) {
     this.mode = settings.mode;
+    this.hasAuthenticator = settings.authenticator !== undefined;
     this.context = context;
     this.tokens = new TokenVerifier(context, settings.bootstrapToken);
     this.authenticators = new Authenticators(context, settings, this.tokens);

@@ -60,5 +60,6 @@ export {
   storedTaskToken,
 } from './task-tokens.js';
 export { resourceTarget } from './conversions.js';
-export { ResourceOwners, namedPrincipal } from './resource-owners.js';
+export { namedPrincipal } from './resource-owners.js';
+export { abandonmentTest, leftover, resourcesOf } from './leftovers.js';
 export { teamReservationsOn, type TeamReservation } from './team-reservations.js';

@@ -56,6 +56,7 @@ import { examineNetwork } from './network.js';
 import { balancerFindings, packageFindings, passwordFindings, registryFindings } from './packages.js';
 import { adviseWaiting, suppressedByReboot, explainedByReboot } from './reboots.js';
 import { receiverFindings } from './receivers.js';
+import { reservationFindings } from './reservations.js';
 import { missingKeyFindings } from './restores.js';
 import { routeFindings } from './routes.js';
 import { fillingVolumeFindings } from './shortages.js';
@@ -223,6 +224,7 @@ async function examineFully(
     ...claimFindings(conflicts),
     ...sharedUserFindings(sharedUsers),
     ...hostNetworkFindings(findInHostNetwork(source.orchestrator.world(), access)),
+    ...reservationFindings(source, access),
     ...specFindings(warnings),
     ...distinct(masters.flatMap(({ report }) => report?.findings ?? [])),
   ];

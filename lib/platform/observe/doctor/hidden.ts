@@ -216,6 +216,7 @@ const RULES: Readonly<Record<Finding['code'], Rule>> = {
   'offer-hoarding': reporter,
   'unacknowledged-updates': never,
   'shared-user': never,
+  'reservation-abandoned': never,
   'host-network': never,
   'shared-view': hostReport,
   'old-supervisor': hostReport,

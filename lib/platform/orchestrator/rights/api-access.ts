@@ -1,5 +1,7 @@
 // Checks the spec key `api`. It gives tasks an API token, so a caller who decides what they run needs all rights of that token.
-import { UNRESTRICTED, type Access } from '../../../protocol/auth/index.js';
+import { UNRESTRICTED, type Access, type ApiIdentity } from '../../../protocol/auth/index.js';
+import { apiGenerationOf } from '../../../cluster/master/index.js';
+import type { StateMachine } from '../../../consensus/state/index.js';
 import { TepuiError } from '../../../base/primitives/index.js';
 import { kindOf, type Spec } from '../../../workloads/spec/index.js';
 import type { Desired } from '../engine/core.js';
@@ -59,6 +61,19 @@ export function authoredSpecs(world: World): AuthoredSpec[] {
     if (spec === undefined || deleted === true) return [];
     return { spec, kind: kindOf(spec), author: grant === UNRESTRICTED ? undefined : grant?.principal };
   });
+}
+
+export function hasValidApiToken(state: StateMachine, { api }: Spec): boolean {
+  return api?.principal !== undefined && (api.generation ?? 0) === apiGenerationOf(state, api.principal);
+}
+
+/** Returns the identities of the specs whose tasks get valid tokens. */
+export function apiIdentities(world: World, state: StateMachine): ApiIdentity[] {
+  return authoredSpecs(world).flatMap(({ spec }) =>
+    hasValidApiToken(state, spec)
+      ? { principal: spec.api!.principal!, policies: spec.api!.policies ?? [] }
+      : [],
+  );
 }
 
 /** Throws if a spec names the policy in `api`. Its tasks would silently gain the rights of a later policy with the same name. */

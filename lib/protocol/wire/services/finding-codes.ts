@@ -83,6 +83,7 @@ export const FINDING_CODES = [
   'receiver-failing',
   'offer-hoarding',
   'unacknowledged-updates',
+  'reservation-abandoned',
   'host-network',
   'shared-user',
   'shared-view',

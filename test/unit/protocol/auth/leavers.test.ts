@@ -86,6 +86,25 @@ describe('revoking the tokens of a principal', function () {
     assert.deepEqual((await cluster.admin.invoke(revokeToken, { principal: 'ann' })).leftovers, []);
   });
 
+  it('has the doctor name its reservations to admins until they are removed', async () => {
+    const agent = (await cluster.admin.agents()).items[0]!.id;
+    await cluster
+      .operator(await cluster.token('solo', ['framework']))
+      .reservations.reserve(agent, 'batch', 'cpus:1');
+    const reader = await cluster.token('reader', ['read-only']);
+    const commands = async (token: string): Promise<string[]> => {
+      const { stdout } = await cluster.cli(token, 'doctor', '--json');
+      const { findings } = JSON.parse(stdout) as api.DoctorReply;
+      return findings.flatMap(({ code, command }) => (code === 'reservation-abandoned' ? command : []));
+    };
+    const admin = cluster.bootstrap.token;
+    assert.deepEqual(await commands(admin), []);
+    const { leftovers } = await cluster.admin.invoke(revokeToken, { principal: 'solo' });
+    assert.deepEqual([await commands(admin), await commands(reader)], [[leftovers[0]!.remedy], []]);
+    await cluster.cli(admin, ...leftovers[0]!.remedy.split(' ').slice(1));
+    assert.deepEqual(await commands(admin), []);
+  });
+
   it("keeps its tasks' tokens when one token is replaced, until no other has their policy", async () => {
     const [first, second] = [await cluster.token('bob', ['shop']), await cluster.token('bob', ['shop'])];
     await cluster.token('bob', ['read-only']);

@@ -8,7 +8,7 @@ import {
 } from '../../../../lib/base/resources/index.js';
 import { mintToken } from '../../../../lib/cluster/master/access/changes.js';
 import { policyWrite, tokenWrite } from '../../../../lib/cluster/master/access/records.js';
-import { ResourceOwners } from '../../../../lib/cluster/master/index.js';
+import { ResourceOwners } from '../../../../lib/cluster/master/access/resource-owners.js';
 import {
   RESERVERS_NAMESPACE,
   type PlainCommand,
