@@ -110,7 +110,7 @@ const ROOT: readonly LongSuite[] = [
   }),
   testSuite({
     name: 'root-limits',
-    minutes: 1,
+    minutes: 0.5,
     tests: rootTests('joined-limits', 'limits'),
     paths: ['lib/agent/tasks/isolation', 'lib/agent/tasks/supervisor', 'lib/programs/setup'],
   }),
@@ -229,7 +229,7 @@ const CLIENT_API = ['lib/interfaces/api/grpc', 'lib/platform/schedulers', 'proto
 const THIRD_PARTY: readonly LongSuite[] = [
   testSuite({
     name: 'spark',
-    minutes: 2,
+    minutes: 1,
     tests: [
       'test/compat/frameworks/java/scheduler-driver.test.ts',
       'test/compat/frameworks/spark/spark.test.ts',
@@ -296,9 +296,15 @@ const THIRD_PARTY: readonly LongSuite[] = [
   }),
   testSuite({
     name: 'client-python',
-    minutes: 1.5,
-    tests: clientTests('package-python', 'python-newest-sample'),
+    minutes: 3.5,
+    tests: clientTests('package-python'),
     paths: ['clients/python', ...CLIENT_API],
+  }),
+  testSuite({
+    name: 'client-python-newest',
+    minutes: 2,
+    tests: clientTests('python-newest-sample'),
+    paths: ['clients/python'],
   }),
   testSuite({
     name: 'client-typescript',
