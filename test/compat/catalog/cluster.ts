@@ -6,8 +6,11 @@ import { DevCluster, type DevClusterOptions } from '../../support/dev-cluster.js
 import { eventually } from '../../support/eventually.js';
 import { extractRelease } from '../upgrade/release.js';
 
-/** Not in a home directory, so that tasks of any user can read it. */
-export const SOFTWARE_DIR = `/var/tmp/tepui-test-software-${process.env['USER'] ?? 'root'}`;
+/** Tasks of any user can read it. Under an agent that is root, an installation does not see the host's `/var/tmp`. */
+export const SOFTWARE_DIR =
+  process.getuid?.() === 0
+    ? '/var/cache/tepui-test-software'
+    : `/var/tmp/tepui-test-software-${process.env['USER']}`;
 export const TIMEOUT_MS = 600_000;
 
 type Instance = Service['instances'][number];
