@@ -50,7 +50,9 @@ function checksOf(
       });
   for (const { uri } of Object.values(archives).filter((one) => one.uri.startsWith('/'))) {
     const file = uri.slice(0, uri.lastIndexOf('#'));
-    const cause = /^(\/var)?\/tmp\//.test(file) ? ". Under an agent that is root, an installation has its own /tmp and /var/tmp" : '';
+    const cause = /^(\/var)?\/tmp\//.test(file)
+      ? '. Under an agent that is root, an installation has its own /tmp and /var/tmp'
+      : '';
     checks.push({
       test: `[ -r ${shellQuote(file)} ]`,
       fault: `cannot read ${file}${cause}. Put the archive where the task's user can read it on that agent (CLI: --software-dir), or let the masters serve it with \`tepui install --software-in-cluster\``,

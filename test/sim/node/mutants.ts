@@ -697,6 +697,12 @@ const SCHEDULERS: readonly Mutant[] = [
     "a new replica lets an earlier one's waiting tasks start",
     [`${ENGINE}/held-tasks`, 'const isHeld = isHeldBack(head, task);', 'const isHeld = false;'],
   ),
+  schedulerMutant(
+    'scheduler-result',
+    'unsettled-update-acknowledged',
+    'an acknowledgement deletes the result that has overwritten its update',
+    [`${ENGINE}/attempts`, 'updates.at(-1).sequence === 0', 'false'],
+  ),
   schedulerMutant('scheduler-limit', 'one-over-max-running', 'maxRunning allows one task more', [
     `${ENGINE}/launcher`,
     '.size + endedAttempts',

@@ -15,6 +15,7 @@ import {
   TASK_STATE,
   encodeCommand,
   isTerminal,
+  type PendingUpdate,
   type PlainCommand,
   type StateMachine,
   type TaskView,
@@ -56,6 +57,15 @@ interface RunningTask {
   readonly id: string;
   readonly placed: PlacedTask;
   timer: TimerHandle | null;
+}
+
+/**
+ * Returns the pending updates that cannot change any more. If the last one is the masters' own and waits behind another,
+ * the next update overwrites it under the same uuid. An acknowledgement on its way would then delete the task's result.
+ */
+export function settledUpdates(state: StateMachine, { frameworkId, taskId }: TaskView): PendingUpdate[] {
+  const updates = state.tasks.updates(frameworkId, taskId);
+  return updates.length > 1 && updates.at(-1)!.sequence === 0 ? updates.slice(0, -1) : updates;
 }
 
 /**
@@ -152,9 +162,11 @@ export class RunningAttempts {
   acknowledgeRunning(state: StateMachine, frameworkId: string): void {
     for (const taskId of this.unacknowledged) {
       const view = state.tasks.peek(frameworkId as FrameworkId, taskId as TaskId);
-      if (view !== null && !isTerminal(view.state)) this.acknowledge(state, view);
+      const isRunning = view !== null && !isTerminal(view.state);
+      const updates = isRunning ? settledUpdates(state, view) : [];
+      if (isRunning) this.acknowledge(state, view, updates);
+      if (!isRunning || updates.length === view.pendingUpdates) this.unacknowledged.delete(taskId);
     }
-    this.unacknowledged.clear();
   }
 
   /** Acknowledges the last updates of ended attempts. Call it just before a commit, to share that Raft entry. */
@@ -228,8 +240,12 @@ export class RunningAttempts {
     );
   }
 
-  private acknowledge(state: StateMachine, { frameworkId, taskId }: TaskView): void {
-    for (const { uuid } of state.tasks.updates(frameworkId, taskId))
+  private acknowledge(
+    state: StateMachine,
+    { frameworkId, taskId }: TaskView,
+    updates: readonly PendingUpdate[] = state.tasks.updates(frameworkId, taskId),
+  ): void {
+    for (const { uuid } of updates)
       this.send({ kind: 'task-acknowledge', frameworkId, taskId, uuid }, taskId);
   }
 
