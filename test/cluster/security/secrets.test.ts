@@ -134,7 +134,10 @@ describe('secrets', function () {
 
   describe('of a task that runs', () => {
     before(async () => {
-      assert.equal((await run('server', using('sleep 600'), 'TASK_RUNNING')).state, 'TASK_RUNNING');
+      // Mocha runs this after the tests below, which change the value.
+      await set('team/db', VALUE);
+      const { state, message } = await run('server', using('sleep 600'), 'TASK_RUNNING');
+      assert.equal(state, 'TASK_RUNNING', message);
     });
 
     it('are in no data directory, snapshot, log line, listing or sandbox', async () => {

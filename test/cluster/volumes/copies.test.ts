@@ -179,11 +179,11 @@ describe('the data of volumes, on a secure cluster', function () {
       for (const refused of [
         () => other.volumeData.export(volume, async () => {}),
         () => other.invoke(volumesService.methods.readExport, named),
-        () => other.volumeData.move('db', 0),
         () => own.volumeData.import(volume, [archive], { replace: true }),
         () => own.invoke(volumesService.methods.writeImport, named),
       ])
         await assert.rejects(refused, { code: 'PERMISSION_DENIED' });
+      await assert.rejects(other.volumeData.move('db', 0), { code: 'UNKNOWN_SERVICE' });
       await operator.invoke(volumesService.methods.closeTransfer, named);
       assert.deepEqual(await other.volumeData.list(), []);
       assert.ok(
