@@ -242,7 +242,10 @@ describe('a cluster of `tepui init`', function () {
 
     const removals: Record<string, (id: string) => Promise<unknown>> = {
       'agents remove': (id) => cluster.json('agents', 'remove', id, '--yes'),
-      'agents drain --mark-gone': (id) => cluster.json('agents', 'drain', id, '--mark-gone'),
+      'agents drain --mark-gone': async (id) => {
+        const { code, stderr } = await cluster.cli('agents', 'drain', id, '--mark-gone');
+        assert.equal(code, 0, stderr);
+      },
       MARK_AGENT_GONE: (value) =>
         cluster.asAdmin((operator) =>
           operator.call({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value } } }),
