@@ -583,7 +583,8 @@ describe('two teams on three masters', () => {
 
   describe('tokens and policies', () => {
     it('lets the built-in policy framework see only its own tasks', async () => {
-      const token = await cluster.token('fred', ['framework']);
+      await cluster.put({ name: 'guest', rules: [{ actions: ['task.launch'], roles: ['b'] }] });
+      const token = await cluster.token('fred', ['framework', 'guest']);
       const own = framework(token, 'of-fred', { roles: ['b'] });
       await own.framework.start();
       await own.run('task-of-fred');
